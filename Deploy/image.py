@@ -5,6 +5,7 @@ usage: image.py NAME USER FOLDER LAYER VERSION ARCHITECTURE TIME DIRECTORY
 USER is the numeric ID of the user that runs the image and writes to FOLDER. LAYER is a tar archive. TIME is in seconds
 since 1970. The image's files are written to DIRECTORY.
 """
+
 from __future__ import annotations
 
 import gzip
@@ -21,10 +22,16 @@ def service_config(image: str, folder: str) -> dict[str, Any]:
     variables = ["PATH=/usr/bin", "SWIFT_BACKTRACE=enable=no"]
     if image == "conclave-runner":
         return {"Cmd": ["function", "runner", f"--work-dir={folder}"], "Env": variables}
-    return {"Cmd": ["serve"], "Env": [*variables, f"CONCLAVE_DATA_DIR={folder}"], "ExposedPorts": {"8443/tcp": {}, "8444/tcp": {}}}
+    return {
+        "Cmd": ["serve"],
+        "Env": [*variables, f"CONCLAVE_DATA_DIR={folder}"],
+        "ExposedPorts": {"8443/tcp": {}, "8444/tcp": {}},
+    }
 
 
-def main(image: str, user: str, folder: str, layer: str, version: str, architecture: str, time: str, directory: str) -> None:
+def main(
+    image: str, user: str, folder: str, layer: str, version: str, architecture: str, time: str, directory: str
+) -> None:
     root = Path(directory)
     blobs = root / "blobs" / "sha256"
     blobs.mkdir(parents=True)
@@ -40,25 +47,48 @@ def main(image: str, user: str, folder: str, layer: str, version: str, architect
     archive = Path(layer).read_bytes()
     packed = add(gzip.compress(archive, mtime=0), "layer.v1.tar+gzip")
     created = datetime.fromtimestamp(int(time), timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
-    labels = {f"org.opencontainers.image.{name}": value for name, value in {"title": image, "version": version, "licenses": "Apache-2.0"}.items()}
-    config = add(json_bytes({
-        "created": created, "architecture": architecture, "os": "linux",
-        "config": {
-            "User": f"{user}:{user}", "Entrypoint": ["/usr/bin/conclave"], "Labels": labels, "StopSignal": "SIGTERM",
-            "Volumes": {folder: {}}, **service_config(image, folder),
-        },
-        "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(archive).hexdigest()}"]},
-        "history": [{"created": created, "created_by": "./Deploy/build"}],
-    }), "config.v1+json")
-    manifest = add(json_bytes({"schemaVersion": 2, "config": config, "layers": [packed], "annotations": labels}), "manifest.v1+json")
+    labels = {
+        f"org.opencontainers.image.{name}": value
+        for name, value in {"title": image, "version": version, "licenses": "Apache-2.0"}.items()
+    }
+    config = add(
+        json_bytes(
+            {
+                "created": created,
+                "architecture": architecture,
+                "os": "linux",
+                "config": {
+                    "User": f"{user}:{user}",
+                    "Entrypoint": ["/usr/bin/conclave"],
+                    "Labels": labels,
+                    "StopSignal": "SIGTERM",
+                    "Volumes": {folder: {}},
+                    **service_config(image, folder),
+                },
+                "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(archive).hexdigest()}"]},
+                "history": [{"created": created, "created_by": "./Deploy/build"}],
+            }
+        ),
+        "config.v1+json",
+    )
+    manifest = add(
+        json_bytes({"schemaVersion": 2, "config": config, "layers": [packed], "annotations": labels}),
+        "manifest.v1+json",
+    )
     # Docker, containerd and podman name the image by the first annotation. The second is the OCI standard's, and holds
     # only the tag.
-    names = {"io.containerd.image.name": f"docker.io/library/{image}:{version}", "org.opencontainers.image.ref.name": version}
+    names = {
+        "io.containerd.image.name": f"docker.io/library/{image}:{version}",
+        "org.opencontainers.image.ref.name": version,
+    }
     named = {**manifest, "annotations": names}
     write("oci-layout", {"imageLayoutVersion": "1.0.0"})
     write("index.json", {"schemaVersion": 2, "manifests": [named]})
     # For versions of `docker load` that predate support for the OCI layout.
-    write("manifest.json", [{"Config": blob_path(config), "RepoTags": [f"{image}:{version}"], "Layers": [blob_path(packed)]}])
+    write(
+        "manifest.json",
+        [{"Config": blob_path(config), "RepoTags": [f"{image}:{version}"], "Layers": [blob_path(packed)]}],
+    )
 
 
 def json_bytes(value: Any) -> bytes:

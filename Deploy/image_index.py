@@ -2,6 +2,7 @@
 
 usage: image_index.py DIRECTORY ARCHIVE...
 """
+
 from __future__ import annotations
 
 import hashlib
@@ -26,13 +27,17 @@ def add_archive(archive: str, root: Path) -> dict[str, Any]:
             (root / name).write_bytes(blob)
     (manifest,) = json.loads(files["index.json"])["manifests"]
     config = json.loads(files[blob_path(json.loads(files[blob_path(manifest)])["config"])])
-    return {key: manifest[key] for key in ("mediaType", "digest", "size")} | {"platform": {key: config[key] for key in ("architecture", "os")}}
+    return {key: manifest[key] for key in ("mediaType", "digest", "size")} | {
+        "platform": {key: config[key] for key in ("architecture", "os")}
+    }
 
 
 def main(directory: str, *archives: str) -> None:
     root = Path(directory)
     (root / "blobs" / "sha256").mkdir(parents=True)
-    index = json_bytes({"schemaVersion": 2, "mediaType": INDEX, "manifests": [add_archive(archive, root) for archive in archives]})
+    index = json_bytes(
+        {"schemaVersion": 2, "mediaType": INDEX, "manifests": [add_archive(archive, root) for archive in archives]}
+    )
     descriptor = {"mediaType": INDEX, "digest": f"sha256:{hashlib.sha256(index).hexdigest()}", "size": len(index)}
     (root / blob_path(descriptor)).write_bytes(index)
     (root / "oci-layout").write_bytes(json_bytes({"imageLayoutVersion": "1.0.0"}))

@@ -2,6 +2,7 @@
 
 usage: manual.py EXECUTABLE DIRECTORY DATE
 """
+
 from __future__ import annotations
 
 import json
@@ -13,9 +14,12 @@ from typing import Any
 
 
 def escape(text: str) -> str:
-    """Escapes text so that roff prints it literally. Roff treats a line that starts with a dot or a quote as a request.
+    """Escapes text so that roff prints it literally. Roff treats a line that starts with a dot or a quote as
+    a request.
     """
-    escaped = text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq").replace("^", "\\(ha").replace("~", "\\(ti")
+    escaped = (
+        text.replace("\\", "\\e").replace("-", "\\-").replace("'", "\\(aq").replace("^", "\\(ha").replace("~", "\\(ti")
+    )
     return "\n".join("\\&" + line if line.startswith(".") else line for line in escaped.splitlines())
 
 
@@ -47,8 +51,12 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
     usage = [syntax(argument) if not argument["isOptional"] else f"[{syntax(argument)}]" for argument in arguments]
     lines = [
         f'.TH {escape(name.upper())} 1 {date} "conclave {version}"',
-        ".SH NAME", f"{escape(name)} \\- {escape(command.get('abstract', '').rstrip('.'))}",
-        ".SH SYNOPSIS", f".B {escape(' '.join(words))}", *usage, *(["\\fICOMMAND\\fR ..."] if children else []),
+        ".SH NAME",
+        f"{escape(name)} \\- {escape(command.get('abstract', '').rstrip('.'))}",
+        ".SH SYNOPSIS",
+        f".B {escape(' '.join(words))}",
+        *usage,
+        *(["\\fICOMMAND\\fR ..."] if children else []),
     ]
     description, _, example = command.get("discussion", "").partition("Example:\n")
     if description:
@@ -56,7 +64,13 @@ def page(command: dict[str, Any], parents: list[str], date: str, version: str) -
     if arguments:
         lines += [".SH OPTIONS", *(entry(syntax(argument), help_text(argument)) for argument in arguments)]
     if children:
-        lines += [".SH COMMANDS", *(entry(f".BR {escape(name + '-' + child['commandName'])} (1)", child.get("abstract", "")) for child in children)]
+        lines += [
+            ".SH COMMANDS",
+            *(
+                entry(f".BR {escape(name + '-' + child['commandName'])} (1)", child.get("abstract", ""))
+                for child in children
+            ),
+        ]
     if example:
         lines += [".SH EXAMPLE", escape(example.strip())]
     if parents:

@@ -12,14 +12,22 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGES = {page.stem: page.read_text() for page in (ROOT / "docs/reference").glob("*.md") if page.stem != "README"}
-NICKNAMES = {"behaviour": "secretsmanager-behaviour", "reference,": "secretsmanager-behaviour", "threat model": "threats", "threats": "threats"}
+NICKNAMES = {
+    "behaviour": "secretsmanager-behaviour",
+    "reference,": "secretsmanager-behaviour",
+    "threat model": "threats",
+    "threats": "threats",
+}
 
 NAME = "|".join([*(rf"{re.escape(page)}\.md" for page in PAGES), *NICKNAMES])
 PLACE = r"(?:decision |§|[A-Z])?\d+(?:\.\d+)?"
 FILLER = r"(?:sections? |contracts |labels )?"
 # Matches a page name followed by a list of places in it. The manual's pages of the same names are cited with their
 # folder, and are excluded.
-CITATION = re.compile(rf"(?<![\w-])(?<!run/)(?<!use/)({NAME})`?,? ({FILLER}{PLACE}(?:(?:, | and | to |; |[-–]){FILLER}{PLACE})*)", re.IGNORECASE)
+CITATION = re.compile(
+    rf"(?<![\w-])(?<!run/)(?<!use/)({NAME})`?,? ({FILLER}{PLACE}(?:(?:, | and | to |; |[-–]){FILLER}{PLACE})*)",
+    re.IGNORECASE,
+)
 # The consensus code and its tests also cite contracts, invariants and scenarios without naming the page.
 RULE = re.compile(r"(?<![\w-])([CV]\d\d?|[EHTO](?!00)\d\d|B\d\d?)\b")
 CONSENSUS = re.compile(r"/(Engine|Proof)/")
@@ -55,7 +63,11 @@ def citations(path: str, line: str) -> Iterator[tuple[str, str]]:
 def problems() -> Iterator[str]:
     known = {name: places(page) for name, page in PAGES.items()}
     search = ["grep", "-rInZ", "[0-9]", "Sources", "Tests", "Cluster", "Benchmarks", "docs/reference"]
-    for match in subprocess.run(search, cwd=ROOT, check=True, capture_output=True).stdout.decode(errors="replace").split("\n")[:-1]:
+    for match in (
+        subprocess.run(search, cwd=ROOT, check=True, capture_output=True)
+        .stdout.decode(errors="replace")
+        .split("\n")[:-1]
+    ):
         path, _, rest = match.partition("\0")
         number, _, line = rest.partition(":")
         for page, place in citations(path, line):

@@ -1,4 +1,5 @@
-"""Checks the `conclave` commands and flags in all pages, and in the program's own help, against what the executable accepts.
+"""Checks the `conclave` commands and flags in all pages, and in the program's own help, against what the executable
+accepts.
 
 usage: commands.py EXECUTABLE     Tests/Clients/test_readme.py runs this
 """
@@ -27,7 +28,9 @@ BUILT_IN = {"--generate-completion-script", "--experimental-dump-help"}
 
 
 def subcommands(command: Command) -> dict[str, Command]:
-    return {name: one for one in command.get("subcommands", []) for name in (one["commandName"], *one.get("aliases", []))}
+    return {
+        name: one for one in command.get("subcommands", []) for name in (one["commandName"], *one.get("aliases", []))
+    }
 
 
 def descendants(command: Command, path: str) -> Iterator[tuple[str, Command]]:
@@ -65,7 +68,9 @@ def line_mistakes(program: Command, line: str) -> Iterator[str]:
     for words in commands(line):
         words = [word.strip("[],") for word in words]
         for place, word in enumerate(words[:-1]):
-            if re.fullmatch(r"(.*[/=])?conclave", word) and (words[place + 1] in groups or (place == 0 and word == "conclave")):
+            if re.fullmatch(r"(.*[/=])?conclave", word) and (
+                words[place + 1] in groups or (place == 0 and word == "conclave")
+            ):
                 yield from mistakes(program, "conclave", words[place + 1 :])
                 break
         else:
@@ -87,7 +92,8 @@ def page_mistakes(program: Command, text: str, known: set[str]) -> Iterator[str]
 
 
 def help_mistakes(program: Command, command: Command) -> Iterator[str]:
-    """Yields the errors in a command's help. Examples stand on their own lines; commands within a sentence are quoted.
+    """Yields the errors in a command's help. Examples stand on their own lines; commands within a sentence
+    are quoted.
     """
     for part in (command, *command.get("arguments", [])):
         for line in re.sub(r"\\\n\s*", "", f"{part.get('abstract', '')}\n{part.get('discussion', '')}").splitlines():
@@ -102,7 +108,10 @@ def problems(root: Path, program: Command) -> Iterator[str]:
         if script.is_file() and not script.suffix:
             known |= script_flags(root, str(script.relative_to(root)))
     for page in pages(root):
-        yield from (f"{page.relative_to(root)}: {problem}" for problem in dict.fromkeys(page_mistakes(program, page.read_text(), known)))
+        yield from (
+            f"{page.relative_to(root)}: {problem}"
+            for problem in dict.fromkeys(page_mistakes(program, page.read_text(), known))
+        )
     for path, command in descendants(program, "conclave"):
         yield from (f"{path} --help: {problem}" for problem in help_mistakes(program, command))
 

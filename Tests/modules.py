@@ -17,12 +17,21 @@ PAGE = "docs/develop/architecture.md"
 WITHOUT_NIO = ("Encodings", "Crypto", "Keyring", "AuditRecords", "State")
 # The keyring functions that encrypt or decrypt a secret's value, and the only folders that may call them.
 VALUE_CALL = re.compile(r"\bValueContext\b|[kK]ey(ring|s)\.(encrypt|decrypt|rewrap)\(")
-VALUE_FOLDERS = ("Sources/Storage/Keyring", "Sources/Capabilities/ParameterStore/Values", "Sources/Capabilities/Secrets/Values")
+VALUE_FOLDERS = (
+    "Sources/Storage/Keyring",
+    "Sources/Capabilities/ParameterStore/Values",
+    "Sources/Capabilities/Secrets/Values",
+)
 # Constructs that would give the consensus core its own clock, I/O, thread or randomness.
-IMPURE = re.compile(r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom")
+IMPURE = re.compile(
+    r"\bimport |\b(Continuous|Suspending)Clock\b|\bTask\b|\basync\b|\.(random|shuffle)\w*\(|SystemRandom"
+)
 
 # Also matches `@testable import A`, `package import A` and `import struct A.B`.
-IMPORT = re.compile(r"^[ \t]*(?:@\S+ +)*(?:\w+ +)?import +(?:(?:class|enum|func|let|protocol|struct|typealias|var) +)?(\w+)", re.MULTILINE)
+IMPORT = re.compile(
+    r"^[ \t]*(?:@\S+ +)*(?:\w+ +)?import +(?:(?:class|enum|func|let|protocol|struct|typealias|var) +)?(\w+)",
+    re.MULTILINE,
+)
 
 
 @dataclass
@@ -53,7 +62,11 @@ def read_picture(page: str) -> Iterator[tuple[str, Position]]:
 def read_modules(root: Path) -> dict[str, Module]:
     modules = {}
     for path in sorted(path for path in root.glob("Sources/*/*") if path.is_dir()):
-        imports = {name: file.relative_to(root) for file in sorted(path.rglob("*.swift")) for name in IMPORT.findall(file.read_text())}
+        imports = {
+            name: file.relative_to(root)
+            for file in sorted(path.rglob("*.swift"))
+            for name in IMPORT.findall(file.read_text())
+        }
         modules[path.name] = Module(path.parent.name, imports)
     return modules
 
@@ -104,7 +117,10 @@ def impurities(root: Path) -> Iterator[str]:
     for file in sorted(root.glob("Sources/Engine/Raft/**/*.swift")):
         for number, line in enumerate(file.read_text().splitlines(), 1):
             if IMPURE.search(line.partition("//")[0]):
-                yield f"{file.relative_to(root)}:{number}: the consensus core must have no import, clock, task or randomness"
+                yield (
+                    f"{file.relative_to(root)}:{number}: the consensus core must have no "
+                    "import, clock, task or randomness"
+                )
 
 
 def problems(root: Path) -> Iterator[str]:

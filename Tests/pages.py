@@ -44,7 +44,9 @@ def exists(file: Path, anchor: str) -> bool:
 
 def links(page: Path) -> Iterator[tuple[Path, str, str]]:
     """Yields the file, anchor and raw target of each link or image that points into the repository."""
-    for target in re.findall(r"""(?:\]\(|<img src=")(?!https?:)([^)"]+)""", re.sub(r"`[^`\n]+`", "", prose(page.read_text()))):
+    for target in re.findall(
+        r"""(?:\]\(|<img src=")(?!https?:)([^)"]+)""", re.sub(r"`[^`\n]+`", "", prose(page.read_text()))
+    ):
         path, _, anchor = target.partition("#")
         yield (page.parent / path).resolve() if path else page, anchor, target
 
@@ -54,7 +56,8 @@ def broken_links(page: Path) -> Iterator[str]:
 
 
 def broken_references(root: Path, file: Path) -> Iterator[str]:
-    """Yields broken page references in a file. Comments, messages and alerts refer to a page by its path from the root.
+    """Yields broken page references in a file. Comments, messages and alerts refer to a page by its path from
+    the root.
     """
     for path, anchor in re.findall(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?", file.read_text(errors="replace")):
         if not exists(root / path, anchor):
@@ -100,7 +103,9 @@ def files(sources: Path, cell: str) -> list[Path]:
     """
     found: list[Path] = []
     for name in re.findall(r"`([\w/+\-]+\.swift)`", cell):
-        found.append(found[-1].with_name(name) if "/" not in name and found else next(sources.glob(f"*/{name}"), sources / name))
+        found.append(
+            found[-1].with_name(name) if "/" not in name and found else next(sources.glob(f"*/{name}"), sources / name)
+        )
     return found
 
 
@@ -110,7 +115,10 @@ def broken_tables(root: Path, page: Path) -> Iterator[str]:
         cells = [cell.strip() for cell in line.split("|")[1:-1]]
         head = (head or cells) if cells else []
         row = dict(zip(head, cells))
-        named = files(root / "Sources", next((cell for title, cell in row.items() if title == "file" or title.startswith("code")), ""))
+        named = files(
+            root / "Sources",
+            next((cell for title, cell in row.items() if title == "file" or title.startswith("code")), ""),
+        )
         missing = [file for file in named if not file.exists()]
         yield from (f"there is no {file.relative_to(root)}" for file in missing)
         text = "" if missing else "\n".join(file.read_text() for file in named)
@@ -121,14 +129,25 @@ def broken_tables(root: Path, page: Path) -> Iterator[str]:
 
 def unlisted(root: Path) -> Iterator[str]:
     """Yields an error for each page that no index lists. docs/reference has its own index."""
-    listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {root / "docs/README.md"}
-    return (f"{page.relative_to(root)}: no index lists this page" for page in sorted(root.glob("docs/**/*.md")) if page not in listed)
+    listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {
+        root / "docs/README.md"
+    }
+    return (
+        f"{page.relative_to(root)}: no index lists this page"
+        for page in sorted(root.glob("docs/**/*.md"))
+        if page not in listed
+    )
 
 
 def problems(root: Path) -> Iterator[str]:
     paths = tree(root)
     for page in pages(root):
-        found = [*broken_links(page), *missing_files(page, paths), *unknown_script_flags(root, page), *broken_tables(root, page)]
+        found = [
+            *broken_links(page),
+            *missing_files(page, paths),
+            *unknown_script_flags(root, page),
+            *broken_tables(root, page),
+        ]
         yield from (f"{page.relative_to(root)}: {problem}" for problem in dict.fromkeys(found))
     for path in paths:
         if path.startswith(FOLDERS) and path != OWN_TEST and (root / path).is_file():

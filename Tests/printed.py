@@ -19,7 +19,8 @@ def prose(text: str) -> str:
 
 
 def code(text: str) -> Iterator[str]:
-    """Yields each line of a fenced or indented block, joined with its continuation lines, and each span in backticks.
+    """Yields each line of a fenced or indented block, joined with its continuation lines, and each span in
+    backticks.
     """
     text = re.sub(r"\\\n\s*", "", text)
     for block in FENCED.findall(text):

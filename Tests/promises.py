@@ -21,12 +21,16 @@ TEST = re.compile(r"`([\w/]+\.(?:py|swift))::([\w ]+)`")
 def table(root: Path) -> dict[str, list[tuple[str, str]]]:
     """Maps each promise to its tests."""
     section = (root / PAGE).read_text().partition("\n## Promises\n")[2].partition("\n## ")[0]
-    return {promise: TEST.findall(tests) for promise, tests in re.findall(r"^\| (.+?) \|(.*)\|$", section, re.MULTILINE)[2:]}
+    return {
+        promise: TEST.findall(tests) for promise, tests in re.findall(r"^\| (.+?) \|(.*)\|$", section, re.MULTILINE)[2:]
+    }
 
 
 def required_rows(root: Path) -> Iterator[str]:
     """Yields the text by which a row must name each emergency procedure, capability and program."""
-    yield from (f"emergencies.md#{anchor})" for anchor in sorted(anchors(root / "docs/run/emergencies.md") - {"emergencies"}))
+    yield from (
+        f"emergencies.md#{anchor})" for anchor in sorted(anchors(root / "docs/run/emergencies.md") - {"emergencies"})
+    )
     for module in sorted((*root.glob("Sources/Capabilities/[A-Z]*"), *root.glob("Sources/Programs/[A-Z]*"))):
         if any(module.rglob("*.swift")):
             yield f"`{module.name.lower()}`"
@@ -44,7 +48,9 @@ def default_python_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str
         # Status 5: no test was selected.
         if done.returncode not in (0, 5):
             sys.exit(re.sub(r"^\w+\.py::.*\n", "", done.stdout, flags=re.MULTILINE) + done.stderr)
-        yield from ((f"{suite}/{file}", name) for file, name in re.findall(r"^(\w+\.py)::(\w+)", done.stdout, re.MULTILINE))
+        yield from (
+            (f"{suite}/{file}", name) for file, name in re.findall(r"^(\w+\.py)::(\w+)", done.stdout, re.MULTILINE)
+        )
 
 
 def default_swift_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]]:
@@ -57,7 +63,11 @@ def default_swift_tests(root: Path, files: set[str]) -> Iterator[tuple[str, str]
 
 def problems(root: Path) -> Iterator[str]:
     promises = table(root)
-    yield from (f"no row names {text.rstrip(')')}" for text in required_rows(root) if not any(text in promise for promise in promises))
+    yield from (
+        f"no row names {text.rstrip(')')}"
+        for text in required_rows(root)
+        if not any(text in promise for promise in promises)
+    )
     files = {file for tests in promises.values() for file, _ in tests if (root / "Tests" / file).exists()}
     python = {file for file in files if file.endswith(".py")}
     default = {*default_python_tests(root, python), *default_swift_tests(root, files - python)}

@@ -46,7 +46,11 @@ class ModulesTest(unittest.TestCase):
         self.assertIn("no picture", check({}, ""))
 
     def test_a_module_imports_only_from_lower_lines(self) -> None:
-        for line in ("import Rotation", "@preconcurrency package import Rotation", "internal import struct Rotation.Schedule"):
+        for line in (
+            "import Rotation",
+            "@preconcurrency package import Rotation",
+            "internal import struct Rotation.Schedule",
+        ):
             self.assertIn("Secrets imports Rotation", check({"Capabilities/Secrets/B.swift": line}))
         self.assertIn("Audit imports Rotation", check({"Capabilities/Audit/B.swift": "import Rotation"}))
 
@@ -59,11 +63,19 @@ class ModulesTest(unittest.TestCase):
         self.assertIn("State imports TLS imports NIOCore", check({"Kernel/State/B.swift": "import TLS"}))
 
     def test_the_consensus_core_is_pure(self) -> None:
-        for line in ("internal import Glibc", "let now = ContinuousClock.now", "Task { tick() }", "let timeout = Int.random(in: 1...9)"):
+        for line in (
+            "internal import Glibc",
+            "let now = ContinuousClock.now",
+            "Task { tick() }",
+            "let timeout = Int.random(in: 1...9)",
+        ):
             self.assertIn("A.swift:1: the consensus core", check({"Engine/Raft/A.swift": line}))
 
     def test_values_are_decrypted_only_in_allowed_folders(self) -> None:
-        self.assertIn("Secrets/API/A.swift:1: only", check({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}))
+        self.assertIn(
+            "Secrets/API/A.swift:1: only",
+            check({"Capabilities/Secrets/API/A.swift": "let value = keyring.decrypt(stored)"}),
+        )
 
 
 if __name__ == "__main__":

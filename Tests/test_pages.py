@@ -1,4 +1,5 @@
-"""Tests that pages.py and commands.py accept a small valid tree and report each injected fault. ./Tests/lint runs this.
+"""Tests that pages.py and commands.py accept a small valid tree and report each injected fault. ./Tests/lint
+runs this.
 """
 
 from __future__ import annotations
@@ -32,8 +33,13 @@ def command(name: str, *flags: str, **more: object) -> commands.Command:
     return {"commandName": name, "arguments": [{"names": [{"name": flag}]} for flag in flags], **more}
 
 
-def check(text: str = "", files: dict[str, str] | None = None, example: str = "conclave audit on --data-dir D") -> list[str]:
-    audit = command("audit", subcommands=[command("on", "data-dir", discussion=f"Example:\n  {example}"), command("off", "data-dir")])
+def check(
+    text: str = "", files: dict[str, str] | None = None, example: str = "conclave audit on --data-dir D"
+) -> list[str]:
+    audit = command(
+        "audit",
+        subcommands=[command("on", "data-dir", discussion=f"Example:\n  {example}"), command("off", "data-dir")],
+    )
     agent = command("agent", subcommands=[command("run", "listen")])
     with tempfile.TemporaryDirectory() as folder:
         root = Path(folder).resolve()
@@ -75,7 +81,9 @@ class PagesTest(unittest.TestCase):
         self.assertEqual(check(files={"docs/new.md": ""}), ["docs/new.md: no index lists this page"])
 
     def test_wrong_example_in_the_help_is_reported(self) -> None:
-        self.assertEqual(check(example="conclave audit on --dir D"), ["conclave audit on --help: 'conclave audit on' has no --dir"])
+        self.assertEqual(
+            check(example="conclave audit on --dir D"), ["conclave audit on --help: 'conclave audit on' has no --dir"]
+        )
 
 
 if __name__ == "__main__":

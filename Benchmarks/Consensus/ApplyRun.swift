@@ -27,7 +27,8 @@ struct ApplyRun {
     private static let entriesPerCommit = 512
     /// The capabilities involved in writing a secret.
     private static let schema = Schema([
-        KMSState.description, SecretsState.description(observers: [RotationSecretObserver(), ReplicasFollower()]), RotationState.description,
+        KMSState.description, SecretsState.description(observers: [RotationSecretObserver(), ReplicasFollower()]),
+        RotationState.description,
         ReplicasState.description,
     ])
 
@@ -44,7 +45,8 @@ struct ApplyRun {
         var configuration = Environment.Configuration(path: directory)
         configuration.durability = .noMetaSync
         store = try StateStore(
-            environment: try Environment(configuration), keyring: .forTesting(), scope: ARNScope(region: "eu-north-1"), schema: Self.schema)
+            environment: try Environment(configuration), keyring: .forTesting(), scope: ARNScope(region: "eu-north-1"),
+            schema: Self.schema)
         guard let account = AccountID("123456789012") else { preconditionFailure("twelve digits are an account") }
         self.account = account
         secrets = (0..<count).map { number in
@@ -56,7 +58,9 @@ struct ApplyRun {
         try store.environment.write { txn in try store.passMembership([], level: .newest, at: 1, term: 1, in: &txn) }
         _ = try apply(secrets.map { entry(.createSecret(CreateSecret(secret: $0))) })
         // Fills the deduplication window, so that each new proposal evicts an old one, as on a long-running node.
-        for _ in 0..<40 { _ = try apply((0..<Self.entriesPerCommit).map { _ in entry(.recordAccess([], day: time.day)) }) }
+        for _ in 0..<40 {
+            _ = try apply((0..<Self.entriesPerCommit).map { _ in entry(.recordAccess([], day: time.day)) })
+        }
         for _ in 0..<versions { _ = try apply(putEntries()) }
         time = time.adding(milliseconds: 2 * Self.dayMilliseconds)
     }
@@ -113,7 +117,9 @@ struct ApplyRun {
                 for entry in entries[first..<min(first + Self.entriesPerCommit, entries.count)] {
                     index += 1
                     let outcome = try store.apply(try store.openMutation(entry), at: index, term: 1, in: &txn)
-                    if case .failed(let failure) = outcome { preconditionFailure("the state refuses an entry: \(failure)") }
+                    if case .failed(let failure) = outcome {
+                        preconditionFailure("the state refuses an entry: \(failure)")
+                    }
                 }
             }
         }
@@ -128,7 +134,8 @@ extension ApplyRun.Outcome {
     func cells(versions: Int) -> [String] {
         let perEntry = allocations.map { Report.hundredths(Double($0) / Double(entries)) }
         return [
-            "applied PutSecretValue, \(versions) versions", "1 KiB", "", Report.whole(Double(entries) / Double(nanoseconds) * 1e9), "", "", "", "",
+            "applied PutSecretValue, \(versions) versions", "1 KiB", "",
+            Report.whole(Double(entries) / Double(nanoseconds) * 1e9), "", "", "", "",
             "",
             perEntry ?? "",
         ]

@@ -26,19 +26,24 @@ struct PolicyDecisions {
     /// - Parameter count: The number of user policies. Each statement allows GetSecretValue on some secrets; only the
     ///   last one matches the requested secret.
     init(policies count: Int, extras: ExtraPolicies) throws {
-        let condition = extras == .nothing ? "" : #","Condition":{"StringEquals":{"aws:ResourceTag/team":"${aws:PrincipalTag/team}"}}"#
+        let condition =
+            extras == .nothing
+            ? "" : #","Condition":{"StringEquals":{"aws:ResourceTag/team":"${aws:PrincipalTag/team}"}}"#
         let identity = try (0..<count).map { policy in
             let statements = (0..<Self.statementsPerPolicy).map { statement in
                 #"{"Effect":"Allow","Action":["secretsmanager:GetSecretValue","secretsmanager:DescribeSecret"],"#
                     + #""Resource":"arn:aws:secretsmanager:*:\#(Self.account):secret:prod/service-\#(policy)/\#(statement)/*"\#(condition)}"#
             }
-            return try Policy(#"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#, for: .identity)
+            return try Policy(
+                #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#, for: .identity)
         }
-        let boundary = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:*","Resource":"*"}}"#
+        let boundary =
+            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"secretsmanager:*","Resource":"*"}}"#
         let denial =
             #"{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*","Condition":{"Bool":{"aws:SecureTransport":"false"}}}}"#
         policies = CallerPolicies(
-            identity: PolicySet(identity), permissionsBoundary: extras == .nothing ? nil : PolicySet([try Policy(boundary, for: .identity)]))
+            identity: PolicySet(identity),
+            permissionsBoundary: extras == .nothing ? nil : PolicySet([try Policy(boundary, for: .identity)]))
         resourcePolicy = extras == .nothing ? nil : try Policy(denial, for: .resource)
 
         let name = "prod/service-\(count - 1)/\(Self.statementsPerPolicy - 1)/database-AbC123"
@@ -82,7 +87,8 @@ extension PolicyDecisions.Outcome {
     func cells(policies: Int, extras: PolicyDecisions.ExtraPolicies) -> [String] {
         let perDecision = allocations.map { Report.hundredths(Double($0) / Double(decisions)) }
         return [
-            "decisions by \(policies) policies, \(extras.rawValue)", "", "", Report.whole(Double(decisions) / Double(nanoseconds) * 1e9), "", "",
+            "decisions by \(policies) policies, \(extras.rawValue)", "", "",
+            Report.whole(Double(decisions) / Double(nanoseconds) * 1e9), "", "",
             "",
             "", "", perDecision ?? "",
         ]

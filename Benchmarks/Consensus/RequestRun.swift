@@ -58,10 +58,14 @@ struct RequestRun {
         for (offset, proposal) in proposals.enumerated() {
             let entry = EntryID(term: Term(1), index: LogIndex(first + UInt64(offset) + 1))
             let result = ProposalResult(ticket: proposal.ticket, outcome: .committed(entry))
-            if case .mayBeInLog(let id)? = attempts.conclude(result, applied: .zero) { openProposals.markMayBeInLog(id) }
+            if case .mayBeInLog(let id)? = attempts.conclude(result, applied: .zero) {
+                openProposals.markMayBeInLog(id)
+            }
         }
         for number in first + 1...count {
-            guard openProposals.applied(ProposalID(high: 0, low: number)) != nil else { preconditionFailure("every proposal has a client") }
+            guard openProposals.applied(ProposalID(high: 0, low: number)) != nil else {
+                preconditionFailure("every proposal has a client")
+            }
         }
         attempts.applied(LogIndex(count))
         // A node does this housekeeping periodically.
@@ -74,7 +78,8 @@ extension RequestRun.Outcome {
     func cells(batch: Int, payloadByteCount: Int) -> [String] {
         let perEntry = allocations.map { Report.hundredths(Double($0) / Double(proposals)) }
         return [
-            "a node's open proposals", Report.bytes(payloadByteCount), "\(batch)", Report.whole(Double(proposals) / Double(nanoseconds) * 1e9), "",
+            "a node's open proposals", Report.bytes(payloadByteCount), "\(batch)",
+            Report.whole(Double(proposals) / Double(nanoseconds) * 1e9), "",
             "",
             "", "", "", perEntry ?? "",
         ]

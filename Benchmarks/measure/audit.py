@@ -1,4 +1,5 @@
 """Measures the audit trail's overhead against identical nodes without a trail, and the speed of audit searches."""
+
 from __future__ import annotations
 
 import shutil
@@ -25,7 +26,9 @@ SEARCH_SECONDS = 2
 
 
 def start_cluster(place: Path, stack: ExitStack, count: int, loops: int, is_on: bool) -> Cluster:
-    cluster = Cluster(place, options=["--audit", str(is_on), "--event-loops", str(loops), "--ops-listen", "127.0.0.1:0"])
+    cluster = Cluster(
+        place, options=["--audit", str(is_on), "--event-loops", str(loops), "--ops-listen", "127.0.0.1:0"]
+    )
     stack.callback(cluster.end)
     create_secrets(cluster.start(count).leader(), range(SECRETS))
     return cluster
@@ -44,7 +47,10 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
 
     def turns(clusters: list[Cluster], requests: Callable[[Node], list[bytes]]) -> list[Totals]:
         leaders = [cluster.leader() for cluster in clusters]
-        contenders = [Contender(leader.endpoint, [node.pid for node in it.nodes], requests(leader)) for it, leader in zip(clusters, leaders)]
+        contenders = [
+            Contender(leader.endpoint, [node.pid for node in it.nodes], requests(leader))
+            for it, leader in zip(clusters, leaders)
+        ]
         return take_turns(contenders, place, again=requests is read_requests, seconds=seconds, threads=loops)
 
     rates: list[list[float]] = []
@@ -54,7 +60,10 @@ def measure_costs(table: Table, place: Path, nodes: int, loops: int, rounds: int
         with ExitStack() as stack:
             # The clusters swap places each round, so that neither is always started and loaded first.
             order = -1 if len(rates) % 2 else 1
-            clusters = [start_cluster(place / "audit" / str(is_on), stack, nodes, loops, is_on) for is_on in (True, False)[::order]]
+            clusters = [
+                start_cluster(place / "audit" / str(is_on), stack, nodes, loops, is_on)
+                for is_on in (True, False)[::order]
+            ]
             leaders = [cluster.leader() for cluster in clusters]
             read = turns(clusters, read_requests)
             written = turns(clusters, put_requests)
@@ -96,12 +105,17 @@ def measure_search(table: Table, place: Path, loops: int, records: int) -> None:
         while (count := metrics(node)["conclave_audit_records_total"]) < records:
             user().get_secret_value(SecretId="rare")
             requests = read_requests(node)
-            bundles = [b"".join(requests[first:first + PIPELINE_DEPTH]) for first in range(0, SECRETS - PIPELINE_DEPTH, PIPELINE_DEPTH)]
+            bundles = [
+                b"".join(requests[first : first + PIPELINE_DEPTH])
+                for first in range(0, SECRETS - PIPELINE_DEPTH, PIPELINE_DEPTH)
+            ]
             wrk(node.endpoint, bundles, place, again=True, seconds=3, threads=loops, pids=[node.pid])
         table.add("bytes of a record on disk, compressed", f"{metrics(node)['conclave_audit_bytes'] / count:.0f}")
         searches = {
-            "a rare secret": ("--secret", "rare"), "a busy secret": ("--secret", secret_name(7)),
-            "a rare principal": ("--principal", user("sts").get_caller_identity()["Arn"])}
+            "a rare secret": ("--secret", "rare"),
+            "a busy secret": ("--secret", secret_name(7)),
+            "a rare principal": ("--principal", user("sts").get_caller_identity()["Arn"]),
+        }
         for what, options in searches.items():
             began = time.monotonic()
             found = len(told(node, "audit", "search", *options))

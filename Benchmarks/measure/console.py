@@ -1,4 +1,5 @@
 """Measures the console with many secrets: substring search, its effect on other callers, and page loads in Chromium."""
+
 from __future__ import annotations
 
 import multiprocessing
@@ -37,7 +38,11 @@ RENDER_TIMER_SCRIPT = """() => { window.taken = new Promise(done => {
 
 
 def name_of(number: int, size: int) -> str:
-    kind = "Stripe-api-key" if number % (size // MATCHES) == 0 and number // (size // MATCHES) < MATCHES else "database-login"
+    kind = (
+        "Stripe-api-key"
+        if number % (size // MATCHES) == 0 and number // (size // MATCHES) < MATCHES
+        else "database-login"
+    )
     return f"team-{number * FOLDERS // size:02d}/prod/service-{number:06d}/{kind}"
 
 
@@ -48,7 +53,10 @@ def measure_console(table: Table, place: Path, size: int) -> None:
         node.init()
         say(f"{size:,} secrets in {FOLDERS} folders")
         text = value()
-        secrets = [{"Name": name_of(number, size), "ClientRequestToken": token(number), "SecretString": text} for number in range(size)]
+        secrets = [
+            {"Name": name_of(number, size), "ClientRequestToken": token(number), "SecretString": text}
+            for number in range(size)
+        ]
         load_all(node.start(), "CreateSecret", secrets)
         measure_search(table, node, size)
         measure_concurrent_reads(table, node, size)
@@ -74,7 +82,9 @@ def measure_search(table: Table, node: Node, size: int) -> None:
         """Decrypts every record but returns none, since the filter matches nothing."""
         more: dict[str, str] = {}
         while True:
-            page = connection.exchange(node.sign("ListSecrets", {"Filters": [{"Key": "all", "Values": ["nowhere"]}], **more}).render()).json
+            page = connection.exchange(
+                node.sign("ListSecrets", {"Filters": [{"Key": "all", "Values": ["nowhere"]}], **more}).render()
+            ).json
             assert page["SecretList"] == []
             if "NextToken" not in page:
                 return
@@ -87,11 +97,21 @@ def measure_search(table: Table, node: Node, size: int) -> None:
         assert len(connection.exchange(search_request(node, Folders=True, MaxResults=50, **more)).json["Folders"]) == 50
 
     with node.connect() as connection:
-        rounds = [[milliseconds(work) for work in (scan, search, folders, lambda: folders(Counts=True))] for _ in range(ROUNDS)]
+        rounds = [
+            [milliseconds(work) for work in (scan, search, folders, lambda: folders(Counts=True))]
+            for _ in range(ROUNDS)
+        ]
     scanned, searched, listed, counted = map(statistics.median, zip(*rounds))
     share = searched / scanned
     row = f"{size:,} secrets: a search for part of a name with {MATCHES} matches, beside a full scan by ListSecrets, ms"
-    table.add(row, f"{searched:.1f}", f"{scanned:.0f}", f"{share:.3f}", f"< {SEARCH_SHARE_OF_SCAN} (floor: 1)", share < SEARCH_SHARE_OF_SCAN)
+    table.add(
+        row,
+        f"{searched:.1f}",
+        f"{scanned:.0f}",
+        f"{share:.3f}",
+        f"< {SEARCH_SHARE_OF_SCAN} (floor: 1)",
+        share < SEARCH_SHARE_OF_SCAN,
+    )
     table.add("a page of 50 folders / their counts, ms", f"{listed:.1f} / {counted:.1f}")
 
 
@@ -103,7 +123,10 @@ def measure_concurrent_reads(table: Table, node: Node, size: int) -> None:
         with continuous_searches(node):
             concurrent += read_milliseconds(node, name_of(0, size))
     ratio = statistics.median(concurrent) / statistics.median(alone)
-    ours, peer = (f"{statistics.median(taken):.2f} / {statistics.quantiles(taken, n=100)[98]:.2f}" for taken in (concurrent, alone))
+    ours, peer = (
+        f"{statistics.median(taken):.2f} / {statistics.quantiles(taken, n=100)[98]:.2f}"
+        for taken in (concurrent, alone)
+    )
     row = "a read while another client searches without pause, beside a read alone, median / p99, ms"
     table.add(row, ours, peer, f"{ratio:.2f}", f"< {READ_SLOWDOWN}", ratio < READ_SLOWDOWN)
 
@@ -156,4 +179,6 @@ def measure_pages(table: Table, console: Console, size: int) -> None:
         console.enter("Search", f"ICE-{size - offset:06d}")
         taken.append(console.page.evaluate("() => window.taken"))
         console.lists([name_of(size - offset, size)])
-    table.add("from the last key to the list, with a pause of 150 ms for more keys, ms", f"{statistics.median(taken):.0f}")
+    table.add(
+        "from the last key to the list, with a pause of 150 ms for more keys, ms", f"{statistics.median(taken):.0f}"
+    )

@@ -1,6 +1,7 @@
 """The fleet workload on three nodes with default settings: 200 teams, each with a role, a session and a folder of
 secrets.
 """
+
 from __future__ import annotations
 
 import json
@@ -38,7 +39,8 @@ def path(secret: int) -> str:
 
 
 class Store(Protocol):
-    """Conclave or a product it is compared with, holding the fleet's secrets. Any of its `hosts` accepts any request.
+    """Conclave or a product it is compared with, holding the fleet's secrets. Any of its `hosts` accepts any
+    request.
     """
 
     name: str
@@ -69,15 +71,23 @@ class Fleet:
         self._sessions = self._make_sessions()
         for first in range(0, secrets, BATCH):
             numbers = range(first, min(first + BATCH, secrets))
-            members = [{"Name": path(it), "ClientRequestToken": token(it), "SecretString": self._value} for it in numbers]
+            members = [
+                {"Name": path(it), "ClientRequestToken": token(it), "SecretString": self._value} for it in numbers
+            ]
             load_all(self._root, "CreateSecret", members)
         wait_until_quiet(self.pids)
         self.bytes_per_secret = next(self._nodes[0].data.rglob("data.mdb")).stat().st_blocks * 512 / secrets
 
     def _client(self, service: str, signer: Signer) -> Any:
         return boto3.client(
-            service, endpoint_url=f"https://{self._root.host}", region_name=signer.region, verify=self._root.ca_file, config=Config(proxies={}),
-            aws_access_key_id=signer.access_key_id, aws_secret_access_key=signer.secret_access_key)
+            service,
+            endpoint_url=f"https://{self._root.host}",
+            region_name=signer.region,
+            verify=self._root.ca_file,
+            config=Config(proxies={}),
+            aws_access_key_id=signer.access_key_id,
+            aws_secret_access_key=signer.secret_access_key,
+        )
 
     def _make_sessions(self) -> list[tuple[Signer, str]]:
         """Returns a signer and a session token for each team."""
@@ -96,9 +106,13 @@ class Fleet:
         return replace(self._root.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
 
     def _put_policy(self, team: int) -> None:
-        document = policy({
-            "Sid": uuid.uuid4().hex, "Action": ["secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"],
-            "Resource": f"arn:aws:secretsmanager:*:*:secret:{folder(team)}/*"})
+        document = policy(
+            {
+                "Sid": uuid.uuid4().hex,
+                "Action": ["secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"],
+                "Resource": f"arn:aws:secretsmanager:*:*:secret:{folder(team)}/*",
+            }
+        )
         self._iam.put_role_policy(RoleName=folder(team), PolicyName="own-folder", PolicyDocument=document)
 
     def request(self, kind: str, secret: int) -> bytes:
@@ -123,7 +137,11 @@ class Fleet:
     def read_all(self, secrets: Sequence[int]) -> None:
         """Reads each secret once, so that no later read is its first of the day."""
         for first in range(0, len(secrets), FIRST_READS_MAX):
-            load_all(self._root, "GetSecretValue", [{"SecretId": path(secret)} for secret in secrets[first:first + FIRST_READS_MAX]])
+            load_all(
+                self._root,
+                "GetSecretValue",
+                [{"SecretId": path(secret)} for secret in secrets[first : first + FIRST_READS_MAX]],
+            )
             # DescribeSecret waits until the access dates are stored.
             self._secrets.describe_secret(SecretId=path(secrets[first]))
             wait_until_quiet(self.pids)
@@ -132,8 +150,12 @@ class Fleet:
         """Returns the sum of a metric over all nodes."""
         total = 0.0
         for node in self._nodes:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{node.addresses.ops}/metrics", timeout=30) as page:
-                total += next(float(line.split()[1]) for line in page.read().decode().splitlines() if line.startswith(f"{name} "))
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                f"http://{node.addresses.ops}/metrics", timeout=30
+            ) as page:
+                total += next(
+                    float(line.split()[1]) for line in page.read().decode().splitlines() if line.startswith(f"{name} ")
+                )
         return total
 
 

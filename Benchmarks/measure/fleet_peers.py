@@ -2,6 +2,7 @@
 
 Vault and etcd hold the fleet's secrets on three nodes each. nginx only shows the cost of a connection.
 """
+
 from __future__ import annotations
 
 import base64
@@ -29,7 +30,10 @@ ANSWER_BYTES = 1_300
 
 def http_request(method: str, target: str, body: Any = None, headers: str = "") -> bytes:
     content = b"" if body is None else json.dumps(body).encode()
-    head = f"{method} {target} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: {len(content)}\r\n"
+    head = (
+        f"{method} {target} HTTP/1.1\r\nHost: localhost\r\nContent-Type: "
+        f"application/json\r\nContent-Length: {len(content)}\r\n"
+    )
     return f"{head}{headers}\r\n".encode() + content
 
 
@@ -51,15 +55,23 @@ class Peer:
         self.pids: list[int] = []
 
     def _start(self, command: list[str], **environment: str) -> None:
-        self.pids.append(self._stack.enter_context(process(command, self._place / f"log-{len(self.pids)}", **environment)).pid)
+        self.pids.append(
+            self._stack.enter_context(process(command, self._place / f"log-{len(self.pids)}", **environment)).pid
+        )
 
     def _call(self, host: str, target: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
-        request = urllib.request.Request(f"https://{host}{target}", None if body is None else json.dumps(body).encode(), headers or {})
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self._context))
+        request = urllib.request.Request(
+            f"https://{host}{target}", None if body is None else json.dumps(body).encode(), headers or {}
+        )
+        opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self._context)
+        )
         with opener.open(request, timeout=START_SECONDS) as answer:
             return json.loads(answer.read() or "{}")
 
-    def _call_until_accepted(self, host: str, target: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
+    def _call_until_accepted(
+        self, host: str, target: str, body: Any = None, headers: dict[str, str] | None = None
+    ) -> Any:
         def accepted() -> list[Any]:
             try:
                 return [self._call(host, target, body, headers)]
@@ -81,7 +93,11 @@ class Vault(Peer):
     def __init__(self, place: Path, stack: ExitStack, program: Path, secrets: int) -> None:
         super().__init__(place, stack)
         for number in range(NODES):
-            self._start([str(program), "server", "-config", str(self._configure(number))], HOME=str(place), CHECKPOINT_DISABLE="1")
+            self._start(
+                [str(program), "server", "-config", str(self._configure(number))],
+                HOME=str(place),
+                CHECKPOINT_DISABLE="1",
+            )
         first = self.hosts[0]
         self._call_until_accepted(first, "/v1/sys/seal-status")
         keys = self._call(first, "/v1/sys/init", {"secret_shares": 1, "secret_threshold": 1})
@@ -98,7 +114,9 @@ class Vault(Peer):
         self._tokens = []
         for team in range(TEAMS):
             self._put_policy(team)
-            self._tokens.append(self._operate("auth/token/create", {"policies": [folder(team)]})["auth"]["client_token"])
+            self._tokens.append(
+                self._operate("auth/token/create", {"policies": [folder(team)]})["auth"]["client_token"]
+            )
         send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=128, depth=1)
         wait_for(self._all_nodes_are_voters, START_SECONDS, "every node of Vault to vote", every=0.5)
 
@@ -108,10 +126,23 @@ class Vault(Peer):
         data.mkdir()
         host = self.hosts[number]
         peer = self._peer_hosts[number]
-        listener = {"address": host, "cluster_address": peer, "tls_cert_file": self._certificate, "tls_key_file": self._key}
-        file.write_text(json.dumps({
-            "disable_mlock": True, "api_addr": f"https://{host}", "cluster_addr": f"https://{peer}", "listener": {"tcp": listener},
-            "storage": {"raft": {"path": str(data), "node_id": data.name}}}))
+        listener = {
+            "address": host,
+            "cluster_address": peer,
+            "tls_cert_file": self._certificate,
+            "tls_key_file": self._key,
+        }
+        file.write_text(
+            json.dumps(
+                {
+                    "disable_mlock": True,
+                    "api_addr": f"https://{host}",
+                    "cluster_addr": f"https://{peer}",
+                    "listener": {"tcp": listener},
+                    "storage": {"raft": {"path": str(data), "node_id": data.name}},
+                }
+            )
+        )
         return file
 
     # Calls the first node with the root token.
@@ -119,7 +150,13 @@ class Vault(Peer):
         return self._call(self.hosts[0], f"/v1/{target}", body, {"X-Vault-Token": self._root})
 
     def _all_nodes_are_voters(self) -> bool:
-        return sum(bool(server["voter"]) for server in self._operate("sys/storage/raft/configuration")["data"]["config"]["servers"]) == NODES
+        return (
+            sum(
+                bool(server["voter"])
+                for server in self._operate("sys/storage/raft/configuration")["data"]["config"]["servers"]
+            )
+            == NODES
+        )
 
     def _put_policy(self, team: int) -> None:
         rule = f'path "kv/data/{folder(team)}/*" {{ capabilities = ["create", "read", "update"] }} # {uuid.uuid4()}\n'
@@ -145,20 +182,47 @@ class Etcd(Peer):
         super().__init__(place, stack)
         members = ",".join(f"node-{number}=https://{peer}" for number, peer in enumerate(self._peer_hosts))
         for number, (host, peer) in enumerate(zip(self.hosts, self._peer_hosts)):
-            self._start([
-                "etcd", "--name", f"node-{number}", "--data-dir", str(place / f"node-{number}"), "--initial-cluster", members,
-                "--listen-client-urls", f"https://{host}", "--advertise-client-urls", f"https://{host}",
-                "--listen-peer-urls", f"https://{peer}", "--initial-advertise-peer-urls", f"https://{peer}",
-                "--cert-file", self._certificate, "--key-file", self._key,
-                "--peer-cert-file", self._certificate, "--peer-key-file", self._key, "--peer-trusted-ca-file", self._ca_file])
+            self._start(
+                [
+                    "etcd",
+                    "--name",
+                    f"node-{number}",
+                    "--data-dir",
+                    str(place / f"node-{number}"),
+                    "--initial-cluster",
+                    members,
+                    "--listen-client-urls",
+                    f"https://{host}",
+                    "--advertise-client-urls",
+                    f"https://{host}",
+                    "--listen-peer-urls",
+                    f"https://{peer}",
+                    "--initial-advertise-peer-urls",
+                    f"https://{peer}",
+                    "--cert-file",
+                    self._certificate,
+                    "--key-file",
+                    self._key,
+                    "--peer-cert-file",
+                    self._certificate,
+                    "--peer-key-file",
+                    self._key,
+                    "--peer-trusted-ca-file",
+                    self._ca_file,
+                ]
+            )
         for host in self.hosts:
             self._call_until_accepted(host, "/v3/kv/range", {"key": base64_text(path(0))})
         send_all(self._connect, (self.request("write", secret) for secret in range(secrets)), connections=64, depth=4)
 
     def request(self, kind: str, secret: int) -> bytes:
         if kind == "write":
-            return http_request("POST", "/v3/kv/put", {"key": base64_text(path(secret)), "value": base64_text(self._value)})
-        return http_request("POST", "/v3/kv/range", {"key": base64_text(path(secret)), "serializable": kind == "stale read"})
+            return http_request(
+                "POST", "/v3/kv/put", {"key": base64_text(path(secret)), "value": base64_text(self._value)}
+            )
+        return http_request(
+            "POST", "/v3/kv/range", {"key": base64_text(path(secret)), "serializable": kind == "stale read"}
+        )
 
 
 def base64_text(text: str) -> str:

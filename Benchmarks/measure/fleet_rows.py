@@ -1,4 +1,5 @@
 """The main benchmark: runs the fleet workloads alternately against Conclave and the products it is compared with."""
+
 from __future__ import annotations
 
 import random
@@ -62,8 +63,18 @@ ROWS = [
     Row("hot", "the root reads one secret", kind="root read", limits=(1.3, 0.9)),
     Row("reads", "the fleet reads", limits=(0.7, 0.4), times={"Vault": 10, "etcd": 3}),
     Row("stale", "the fleet reads, and accepts stale values", peers=("etcd",), kind="stale read"),
-    Row("connections", "a new connection for each read", peers=("Vault", "etcd", "nginx"), limits=(1.1, 0.65), times={"Vault": 1, "etcd": 1}),
-    Row("changes", f"reads while {CHANGES_PER_SECOND} tags and {CHANGES_PER_SECOND} policies change each second", peers=("Vault",)),
+    Row(
+        "connections",
+        "a new connection for each read",
+        peers=("Vault", "etcd", "nginx"),
+        limits=(1.1, 0.65),
+        times={"Vault": 1, "etcd": 1},
+    ),
+    Row(
+        "changes",
+        f"reads while {CHANGES_PER_SECOND} tags and {CHANGES_PER_SECOND} policies change each second",
+        peers=("Vault",),
+    ),
     Row("mixed", "2 % writes among the reads", write_share=0.02),
     Row("writes", "the fleet writes", write_share=1, limits=(1.0, 0.55), times={"Vault": 10, "etcd": 1.3}),
     Row("few-reads", "one client on each node reads", peers=(), clients=NODES),
@@ -75,7 +86,9 @@ ROWS = [
 class Comparison:
     """Runs one benchmark row against each store and holds the results of their turns."""
 
-    def __init__(self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: LoadRunner, rounds: int) -> None:
+    def __init__(
+        self, row: Row, stores: Sequence[Store], secrets: dict[str, Sequence[int]], loader: LoadRunner, rounds: int
+    ) -> None:
         """`secrets` maps each store's name to the numbers of the secrets to use."""
         self.row = row
         self._secrets = secrets
@@ -115,15 +128,24 @@ class Comparison:
         row = self.row
         so_far = self.turns[store.name]
         if row.name == "first-reads":
-            requests = reads[number::self._rounds]
+            requests = reads[number :: self._rounds]
         elif row.write_share:
-            count = int(self._loader.seconds * (HEADROOM * so_far[-1].rate if so_far else INITIAL_RATE * (1 if row.write_share == 1 else 8)))
-            writes = build_requests(store, "write", random.choices(self._secrets[store.name], k=int(count * row.write_share)))
+            count = int(
+                self._loader.seconds
+                * (HEADROOM * so_far[-1].rate if so_far else INITIAL_RATE * (1 if row.write_share == 1 else 8))
+            )
+            writes = build_requests(
+                store, "write", random.choices(self._secrets[store.name], k=int(count * row.write_share))
+            )
             requests = writes + random.choices(reads, k=count - len(writes))
             random.shuffle(requests)
         else:
-            return self._loader.turn(store, [random.sample(reads, len(reads)) for _ in store.hosts], again=True, clients=row.clients)
-        return self._loader.turn(store, [requests[node::NODES] for node in range(NODES)], again=False, clients=row.clients)
+            return self._loader.turn(
+                store, [random.sample(reads, len(reads)) for _ in store.hosts], again=True, clients=row.clients
+            )
+        return self._loader.turn(
+            store, [requests[node::NODES] for node in range(NODES)], again=False, clients=row.clients
+        )
 
     def typical(self, name: str = OURS) -> Turn:
         return typical(self.turns[name])
@@ -195,7 +217,9 @@ def start_peers(names: set[str], place: Path, stack: ExitStack, secrets: int) ->
     return peers
 
 
-def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | None, *, secrets: int, rounds: int, seconds: int) -> None:
+def measure_fleet(
+    table: Table, place: Path, rows: Sequence[Row], other: Path | None, *, secrets: int, rounds: int, seconds: int
+) -> None:
     """`other` is a second Conclave executable to compare with."""
     place.mkdir()
     # Raise the open-file limit for the idle connections.
@@ -205,7 +229,10 @@ def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | 
     bytes_per_connection = 0.0
     with ExitStack() as stack:
         say(f"three nodes get {TEAMS} roles and {secrets:,} secrets")
-        fleets = [Fleet(OURS, place / "ours", stack, None, secrets), *([Fleet(OTHER, place / "other", stack, other, secrets)] if other else [])]
+        fleets = [
+            Fleet(OURS, place / "ours", stack, None, secrets),
+            *([Fleet(OTHER, place / "other", stack, other, secrets)] if other else []),
+        ]
         used = cpu_seconds(fleets[0].pids)
         time.sleep(seconds)
         idle_cores = (cpu_seconds(fleets[0].pids) - used) / seconds
@@ -221,7 +248,9 @@ def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | 
             stores = [*fleets, *(peer for peer in peers if peer.name in row.peers)]
             turns = rounds if row.limits else (rounds + 1) // 2
             contests.append(Comparison(row, stores, {store.name: range(secrets) for store in stores}, loader, turns))
-        bytes_per_record = fleets[0].metric("conclave_audit_compressed_bytes") / fleets[0].metric("conclave_audit_records_total")
+        bytes_per_record = fleets[0].metric("conclave_audit_compressed_bytes") / fleets[0].metric(
+            "conclave_audit_records_total"
+        )
     table.sections += [rates_table(contests), costs_table(contests)]
     memory = add_goals(table, contests)
     if len(rows) == len(ROWS):
@@ -231,21 +260,40 @@ def measure_fleet(table: Table, place: Path, rows: Sequence[Row], other: Path | 
 
 def rates_table(contests: Sequence[Comparison]) -> str:
     def compared_with(contest: Comparison, peer: str) -> str:
-        return f"{contest.ratio(peer, lambda turn: turn.rate):.1f} times {contest.typical(peer).rate:,.0f}" if peer in contest.turns else ""
+        return (
+            f"{contest.ratio(peer, lambda turn: turn.rate):.1f} times {contest.typical(peer).rate:,.0f}"
+            if peer in contest.turns
+            else ""
+        )
 
     lines = [
-        [it.row.what, f"{(turn := it.typical()).rate:,.0f}", f"{turn.p50_milliseconds:.1f} / {turn.p99_milliseconds:.0f}",
-         compared_with(it, "Vault"), compared_with(it, "etcd")]
-        for it in contests]
+        [
+            it.row.what,
+            f"{(turn := it.typical()).rate:,.0f}",
+            f"{turn.p50_milliseconds:.1f} / {turn.p99_milliseconds:.0f}",
+            compared_with(it, "Vault"),
+            compared_with(it, "etcd"),
+        ]
+        for it in contests
+    ]
     return markdown(["load", "a second", "p50 / p99, ms", "beside Vault", "beside etcd"], lines)
 
 
 def costs_table(contests: Sequence[Comparison]) -> str:
     lines = [
-        [it.row.what, f"{(turn := it.typical()).microseconds:,.0f}", f"{turn.disk_bytes:,.0f}", f"{turn.disk_flushes:.2f}",
-         f"{turn.network_bytes:,.0f}"]
-        for it in contests]
-    return markdown(["one request, on all nodes together", "processor time, µs", "bytes to disk", "syncs", "bytes on the network"], lines)
+        [
+            it.row.what,
+            f"{(turn := it.typical()).microseconds:,.0f}",
+            f"{turn.disk_bytes:,.0f}",
+            f"{turn.disk_flushes:.2f}",
+            f"{turn.network_bytes:,.0f}",
+        ]
+        for it in contests
+    ]
+    return markdown(
+        ["one request, on all nodes together", "processor time, µs", "bytes to disk", "syncs", "bytes on the network"],
+        lines,
+    )
 
 
 def add_goals(table: Table, contests: Sequence[Comparison]) -> float:
@@ -256,7 +304,12 @@ def add_goals(table: Table, contests: Sequence[Comparison]) -> float:
         for peer in list(contest.turns)[1:]:
             theirs = contest.typical(peer)
             cost = contest.ratio(peer, lambda turn: turn.microseconds)
-            figures = f"{row.what}: processor time, us; peer {peer}", f"{ours.microseconds:,.0f}", f"{theirs.microseconds:,.0f}", f"{cost:.2f}"
+            figures = (
+                f"{row.what}: processor time, us; peer {peer}",
+                f"{ours.microseconds:,.0f}",
+                f"{theirs.microseconds:,.0f}",
+                f"{cost:.2f}",
+            )
             if peer == OTHER and row.limits:
                 rounds = contest.ratios(peer, lambda turn: turn.microseconds)
                 what = f"{figures[0]}; rounds {min(rounds):.2f} to {max(rounds):.2f}"
@@ -267,7 +320,10 @@ def add_goals(table: Table, contests: Sequence[Comparison]) -> float:
                 times = contest.ratio(peer, lambda turn: turn.rate)
                 what = f"{row.what}: requests/s; peer {peer}"
                 table.add(what, f"{ours.rate:,.0f}", f"{theirs.rate:,.0f}", f"{times:.2f}", f">= {goal}", times >= goal)
-    memory = max((turn.memory_bytes for contest in contests if contest.row.name != "crowd" for turn in contest.turns[OURS]), default=0)
+    memory = max(
+        (turn.memory_bytes for contest in contests if contest.row.name != "crowd" for turn in contest.turns[OURS]),
+        default=0,
+    )
     if memory:
         what = "most memory of a node under these loads, apart from the page cache, MiB"
         table.add(what, f"{memory / 2**20:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB * 2**20)
@@ -285,8 +341,20 @@ def measure_many(table: Table, place: Path, few: int, many: int, *, rounds: int,
             fleets.append(Fleet(name, place / name, stack, None, size))
             secrets[name] = random.sample(range(size), min(size, SAMPLE_SIZE))
             fleets[-1].read_all(secrets[name])
-        contest = Comparison(Row("many", f"the fleet reads among {many:,} secrets"), fleets, secrets, LoadRunner(place, seconds), rounds)
+        contest = Comparison(
+            Row("many", f"the fleet reads among {many:,} secrets"), fleets, secrets, LoadRunner(place, seconds), rounds
+        )
     ratio = contest.ratio("few", lambda turn: turn.microseconds)
     ours, theirs = (f"{contest.typical(name).microseconds:,.0f}" for name in (OURS, "few"))
-    table.add(f"{contest.row.what}: processor time, us; peer among {few:,}", ours, theirs, f"{ratio:.2f}", f"<= {MANY_RATIO}", ratio <= MANY_RATIO)
-    table.add(f"{contest.row.what}: memory of a node, apart from the page cache, MiB", f"{contest.typical().memory_bytes / 2**20:.0f}")
+    table.add(
+        f"{contest.row.what}: processor time, us; peer among {few:,}",
+        ours,
+        theirs,
+        f"{ratio:.2f}",
+        f"<= {MANY_RATIO}",
+        ratio <= MANY_RATIO,
+    )
+    table.add(
+        f"{contest.row.what}: memory of a node, apart from the page cache, MiB",
+        f"{contest.typical().memory_bytes / 2**20:.0f}",
+    )

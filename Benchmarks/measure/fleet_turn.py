@@ -1,4 +1,5 @@
 """Runs one turn of load against a store, with one wrk per node, and measures the cost per request."""
+
 from __future__ import annotations
 
 import math
@@ -40,7 +41,10 @@ class LoadRunner:
         self.seconds = seconds
         self._place = place
         library = place / "without_tickets.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", library, REPOSITORY / "Benchmarks" / "without_tickets.c", "-ldl"], check=True)
+        subprocess.run(
+            ["cc", "-shared", "-fPIC", "-O1", "-o", library, REPOSITORY / "Benchmarks" / "without_tickets.c", "-ldl"],
+            check=True,
+        )
         self._environment = {**wrk_environment(), "LD_PRELOAD": str(library)}
 
     def turn(self, store: Store, requests: Sequence[Sequence[bytes]], *, again: bool, clients: int) -> Turn:
@@ -49,10 +53,22 @@ class LoadRunner:
         """
         files = [self._place / f"requests-{number}" for number in range(len(store.hosts))]
         commands = [
-            wrk_command(f"https://{host}", own, file, again=again, seconds=self.seconds, threads=1, connections=clients // len(store.hosts))
-            for host, own, file in zip(store.hosts, requests, files)]
+            wrk_command(
+                f"https://{host}",
+                own,
+                file,
+                again=again,
+                seconds=self.seconds,
+                threads=1,
+                connections=clients // len(store.hosts),
+            )
+            for host, own, file in zip(store.hosts, requests, files)
+        ]
         before = self._counters(store)
-        loads = [subprocess.Popen(it, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self._environment) for it in commands]
+        loads = [
+            subprocess.Popen(it, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self._environment)
+            for it in commands
+        ]
         outputs = [load.communicate()[0] for load in loads]
         memory = max(map(resident_bytes, store.pids))
         for file in files:
@@ -90,4 +106,8 @@ def disk_counters(place: Path) -> tuple[float, float]:
 
 def loopback_bytes() -> int:
     """Returns the loopback traffic, which covers both client-to-node and node-to-node messages."""
-    return next(int(line.split(":")[1].split()[0]) for line in Path("/proc/net/dev").read_text().splitlines() if line.split()[0].startswith("lo:"))
+    return next(
+        int(line.split(":")[1].split()[0])
+        for line in Path("/proc/net/dev").read_text().splitlines()
+        if line.split()[0].startswith("lo:")
+    )

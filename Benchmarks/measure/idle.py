@@ -1,4 +1,5 @@
 """Checks that an idle leader costs the same after many writes as right after its start."""
+
 from __future__ import annotations
 
 import re
@@ -48,10 +49,18 @@ def measure_idle(table: Table, conclave: Conclave, place: Path, *, threads: int)
 
     what = f"3 nodes: the idle leader after its start / after {written:,} writes"
     table.add(
-        f"{what}, % of a core", f"{fresh.core_percent:.2f} / {used.core_percent:.2f}", goal=f"<= {TIMES} times",
-        met=used.core_percent <= TIMES * fresh.core_percent)
+        f"{what}, % of a core",
+        f"{fresh.core_percent:.2f} / {used.core_percent:.2f}",
+        goal=f"<= {TIMES} times",
+        met=used.core_percent <= TIMES * fresh.core_percent,
+    )
     if fresh.tasks is not None and used.tasks is not None:
-        table.add(f"{what}, tasks a second", f"{fresh.tasks:.0f} / {used.tasks:.0f}", goal=f"<= {TIMES} times", met=used.tasks <= TIMES * fresh.tasks)
+        table.add(
+            f"{what}, tasks a second",
+            f"{fresh.tasks:.0f} / {used.tasks:.0f}",
+            goal=f"<= {TIMES} times",
+            met=used.tasks <= TIMES * fresh.tasks,
+        )
 
 
 def write(conclave: Conclave, place: Path, threads: int) -> int:
@@ -61,7 +70,15 @@ def write(conclave: Conclave, place: Path, threads: int) -> int:
     rate = float(INITIAL_WRITES_PER_SECOND)
     while written < WRITES:
         requests = conclave.writes(LEADER, int(HEADROOM * rate * TURN_SECONDS))
-        load = wrk(conclave.url(LEADER), requests, place, again=False, seconds=TURN_SECONDS, threads=threads, pids=conclave.pids)
+        load = wrk(
+            conclave.url(LEADER),
+            requests,
+            place,
+            again=False,
+            seconds=TURN_SECONDS,
+            threads=threads,
+            pids=conclave.pids,
+        )
         rate = load.requests_per_second
         written = applied_index(conclave) - first
         say(f"  {written:,} writes, {rate:,.0f}/s")
@@ -89,6 +106,8 @@ def idle_cost(node: Node) -> Cost:
 
 
 def task_count(node: Node) -> int | None:
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{node.addresses.ops}/metrics", timeout=10) as answer:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+        f"http://{node.addresses.ops}/metrics", timeout=10
+    ) as answer:
         found = re.search(r"^conclave_event_loop_tasks_total (\d+)$", answer.read().decode(), re.MULTILINE)
     return int(found.group(1)) if found else None

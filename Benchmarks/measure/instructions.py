@@ -1,5 +1,7 @@
-"""Compares instructions per request with another executable. Unlike time, this figure is unaffected by a busy machine.
+"""Compares instructions per request with another executable. Unlike time, this figure is unaffected by a busy
+machine.
 """
+
 from __future__ import annotations
 
 import re
@@ -24,7 +26,12 @@ def measure_instructions(table: Table, place: Path, executables: Sequence[str], 
     """`executables` holds the executable under test, then the baseline, which the table labels `peer`."""
     tool = Valgrind(place)
     nodes = [
-        Node(place / f"counted-{number}", options=["--event-loops", "1", *without_trail(file)], log_level="info", binary=tool.prepare(file, number))
+        Node(
+            place / f"counted-{number}",
+            options=["--event-loops", "1", *without_trail(file)],
+            log_level="info",
+            binary=tool.prepare(file, number),
+        )
         for number, file in enumerate(executables)
     ]
     try:
@@ -39,7 +46,11 @@ def measure_instructions(table: Table, place: Path, executables: Sequence[str], 
                 ours, theirs = (tool.instructions_for_one(node, operation, bodies, connections) for node in nodes)
                 table.add(
                     f"{operation}, {connections} connections: instructions a request; peer {peer}",
-                    f"{ours:,.0f}", f"{theirs:,.0f}", f"{ours / theirs:.3f}", f"<= {RATIO_MAX}", ours / theirs <= RATIO_MAX,
+                    f"{ours:,.0f}",
+                    f"{theirs:,.0f}",
+                    f"{ours / theirs:.3f}",
+                    f"<= {RATIO_MAX}",
+                    ours / theirs <= RATIO_MAX,
                 )
     finally:
         for node in nodes:
@@ -53,7 +64,10 @@ def read_bodies(_: Node, count: int) -> list[dict[str, str]]:
 def write_bodies(node: Node, count: int) -> list[dict[str, str]]:
     text = value()
     names = secrets_for_puts(node, count, text[:8])
-    return [{"SecretId": names[number % len(names)], "ClientRequestToken": str(uuid.uuid4()), "SecretString": text} for number in range(count)]
+    return [
+        {"SecretId": names[number % len(names)], "ClientRequestToken": str(uuid.uuid4()), "SecretString": text}
+        for number in range(count)
+    ]
 
 
 class Valgrind:
@@ -63,7 +77,19 @@ class Valgrind:
         self.place = place
         self.program = find_valgrind()
         self.library = place / "under_valgrind.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", self.library, REPOSITORY / "Benchmarks" / "under_valgrind.c", "-ldl"], check=True)
+        subprocess.run(
+            [
+                "cc",
+                "-shared",
+                "-fPIC",
+                "-O1",
+                "-o",
+                self.library,
+                REPOSITORY / "Benchmarks" / "under_valgrind.c",
+                "-ldl",
+            ],
+            check=True,
+        )
 
     def prepare(self, executable: str, number: int) -> str:
         """Returns a copy of the executable without debug information, which valgrind would take minutes to load."""
@@ -71,12 +97,23 @@ class Valgrind:
         subprocess.run(["objcopy", "--strip-debug", executable, copy], check=True)
         return str(copy)
 
-    def instructions_for_one(self, node: Node, operation: str, bodies: Callable[[Node, int], list[dict[str, str]]], connections: int) -> float:
+    def instructions_for_one(
+        self, node: Node, operation: str, bodies: Callable[[Node, int], list[dict[str, str]]], connections: int
+    ) -> float:
         """Subtracts a short run from a long one, which cancels out the cost of startup and shutdown."""
-        few, many = (self.instructions(node, operation, bodies, connections, count) for count in (REQUESTS, 3 * REQUESTS))
+        few, many = (
+            self.instructions(node, operation, bodies, connections, count) for count in (REQUESTS, 3 * REQUESTS)
+        )
         return (many - few) / (2 * REQUESTS)
 
-    def instructions(self, node: Node, operation: str, bodies: Callable[[Node, int], list[dict[str, str]]], connections: int, count: int) -> int:
+    def instructions(
+        self,
+        node: Node,
+        operation: str,
+        bodies: Callable[[Node, int], list[dict[str, str]]],
+        connections: int,
+        count: int,
+    ) -> int:
         # Store the data that the requests need first, outside valgrind.
         node.start()
         sent = bodies(node, count)
@@ -89,8 +126,16 @@ class Valgrind:
 
     def start(self, node: Node, report: Path, wait: bool = True) -> None:
         node.start(
-            environment={"LD_PRELOAD": str(self.library)}, wait=wait,
-            through=[self.program, "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null", f"--log-file={report}"])
+            environment={"LD_PRELOAD": str(self.library)},
+            wait=wait,
+            through=[
+                self.program,
+                "--tool=cachegrind",
+                "--cache-sim=no",
+                "--cachegrind-out-file=/dev/null",
+                f"--log-file={report}",
+            ],
+        )
 
     @staticmethod
     def counted(report: Path) -> int:
@@ -105,7 +150,17 @@ def find_valgrind() -> str:
     """Prefers a recent valgrind from conda-forge, since Debian's lacks some instructions of new processors."""
     folder = REPOSITORY / ".conclave" / "valgrind"
     if not folder.is_dir() and shutil.which("micromamba"):
-        create = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(folder), "--channel", "conda-forge", "valgrind"]
+        create = [
+            "micromamba",
+            "create",
+            "--yes",
+            "--quiet",
+            "--prefix",
+            str(folder),
+            "--channel",
+            "conda-forge",
+            "valgrind",
+        ]
         subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
     program = folder / "bin" / "valgrind" if folder.is_dir() else shutil.which("valgrind")
     if program is None:

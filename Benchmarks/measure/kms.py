@@ -1,4 +1,5 @@
 """Compares the CPU cost of reads and writes under a customer managed KMS key and under the default key."""
+
 from __future__ import annotations
 
 import statistics
@@ -17,6 +18,7 @@ PUTS_PER_SECOND = 6_000
 
 def round_costs(node: Node, key: str, prefix: str, place: Path, loops: int, seconds: int) -> dict[str, float]:
     """Returns the CPU microseconds per call, by operation."""
+
     def cost(requests: list[bytes], again: bool) -> float:
         load = wrk(node.endpoint, requests, place, again=again, seconds=seconds, threads=loops, pids=[node.pid])
         return load.server_cores / load.requests_per_second * 1e6
@@ -24,7 +26,10 @@ def round_costs(node: Node, key: str, prefix: str, place: Path, loops: int, seco
     names = [f"{prefix}/{number:06d}" for number in range(PUTS_PER_SECOND * seconds // VERSIONS_PER_SECRET)]
     load_all(node, "CreateSecret", [{"Name": name, "ClientRequestToken": token(0), "KmsKeyId": key} for name in names])
     read = node.sign("GetSecretValue", {"SecretId": prefix.split("/")[0]}).render()
-    return {"GetSecretValue": cost([read], again=True), "PutSecretValue": cost(signed_puts(node, names, PUTS_PER_SECOND * seconds), again=False)}
+    return {
+        "GetSecretValue": cost([read], again=True),
+        "PutSecretValue": cost(signed_puts(node, names, PUTS_PER_SECOND * seconds), again=False),
+    }
 
 
 def measure_keys(table: Table, place: Path, loops: int, rounds: int, seconds: int) -> None:
@@ -44,7 +49,13 @@ def measure_keys(table: Table, place: Path, loops: int, rounds: int, seconds: in
             own, default = ([one[operation] for one in costs[side]] for side in keys)
             ratio = statistics.median(ours / other for ours, other in zip(own, default))
             table.add(
-                f"{operation} under a KMS key of one's own, {CONNECTIONS} connections: processor time, us; peer the default key",
-                f"{statistics.median(own):.1f}", f"{statistics.median(default):.1f}", f"{ratio:.3f}", f"<= {RATIO_MAX:.2f}", ratio <= RATIO_MAX)
+                f"{operation} under a KMS key of one's own, {CONNECTIONS} connections: "
+                "processor time, us; peer the default key",
+                f"{statistics.median(own):.1f}",
+                f"{statistics.median(default):.1f}",
+                f"{ratio:.3f}",
+                f"<= {RATIO_MAX:.2f}",
+                ratio <= RATIO_MAX,
+            )
     finally:
         node.end()

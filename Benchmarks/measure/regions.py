@@ -1,4 +1,5 @@
 """Measures cross-region replication: replica lag, catch-up speed, and the cost for the primary's nodes."""
+
 from __future__ import annotations
 
 import json
@@ -37,12 +38,16 @@ class Regions:
 
     def __init__(self, place: Path, stack: ExitStack) -> None:
         self.home = Conclave(place / "home", stack)
-        port, = free_ports(1)
-        self.away = Node(place / "away", region=REGION, peer_address=f"127.0.0.1:{port}", options=without_trail(), log_level="info")
+        (port,) = free_ports(1)
+        self.away = Node(
+            place / "away", region=REGION, peer_address=f"127.0.0.1:{port}", options=without_trail(), log_level="info"
+        )
         stack.callback(self.away.end)
         # A replica belongs to the same account as its primary, so both regions need the same account ID.
         with self.home.door(LEADER).connect() as connection:
-            arn = connection.exchange(self.home.door(LEADER).sign("DescribeSecret", {"SecretId": "read"}).render()).json["ARN"]
+            arn = connection.exchange(
+                self.home.door(LEADER).sign("DescribeSecret", {"SecretId": "read"}).render()
+            ).json["ARN"]
         self.away.account = arn.split(":")[4]
         self.away.init("--peer-listen", self.away.peer_address)
         self.away.start()
@@ -58,7 +63,12 @@ class Regions:
     @staticmethod
     def _operate(data: Path, *arguments: str) -> str:
         done = subprocess.run(
-            [executable(), "region", *arguments, "--data-dir", str(data)], env=plain_environment(), capture_output=True, text=True, check=True)
+            [executable(), "region", *arguments, "--data-dir", str(data)],
+            env=plain_environment(),
+            capture_output=True,
+            text=True,
+            check=True,
+        )
         return done.stdout
 
     def pause(self) -> None:
@@ -80,8 +90,13 @@ class Regions:
         more = {"AddReplicaRegions": [{"Region": REGION}]} if replicated else {}
         text = value()
         load_all(
-            self.home.door(LEADER), "CreateSecret",
-            [{"Name": name, "ClientRequestToken": token(number), "SecretString": text, **more} for number, name in enumerate(names)])
+            self.home.door(LEADER),
+            "CreateSecret",
+            [
+                {"Name": name, "ClientRequestToken": token(number), "SecretString": text, **more}
+                for number, name in enumerate(names)
+            ],
+        )
         return names
 
     def write_each(self, names: Sequence[str]) -> None:
@@ -112,13 +127,18 @@ def measure_lag(table: Table, regions: Regions, seconds: int) -> None:
         median = statistics.median(lags)
         p99 = lags[len(lags) * 99 // 100]
         table.add(
-            f"2 regions: from a write's answer until its replica has it, at {written / seconds:.0f} writes a second; median / p99, ms",
-            f"{median * 1e3:.0f} / {p99 * 1e3:.0f}", goal=f"p99 < {LAG_SECONDS * 1e3:.0f}", met=p99 < LAG_SECONDS)
+            "2 regions: from a write's answer until its replica has it, at "
+            f"{written / seconds:.0f} writes a second; median / p99, ms",
+            f"{median * 1e3:.0f} / {p99 * 1e3:.0f}",
+            goal=f"p99 < {LAG_SECONDS * 1e3:.0f}",
+            met=p99 < LAG_SECONDS,
+        )
 
 
 @contextmanager
 def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iterator[Callable[[], int]]:
-    """Writes at `rate` in the background, as far as the nodes keep up. Yields a function that returns the count so far.
+    """Writes at `rate` in the background, as far as the nodes keep up. Yields a function that returns the
+    count so far.
     """
     door = regions.home.door(LEADER)
     text = value()
@@ -131,7 +151,14 @@ def background_writes(regions: Regions, names: Sequence[str], rate: int) -> Iter
         with door.connect() as connection:
             while not stop.wait(TICK_SECONDS):
                 due = range(written, min(int((time.monotonic() - began) * rate), written + IN_FLIGHT_MAX))
-                bodies = [{"SecretId": names[number % len(names)], "ClientRequestToken": str(uuid.uuid4()), "SecretString": text} for number in due]
+                bodies = [
+                    {
+                        "SecretId": names[number % len(names)],
+                        "ClientRequestToken": str(uuid.uuid4()),
+                        "SecretString": text,
+                    }
+                    for number in due
+                ]
                 connection.send(b"".join(door.sign("PutSecretValue", body).render() for body in bodies))
                 for _ in bodies:
                     answer = connection.read_answer()
@@ -159,7 +186,12 @@ def probe(regions: Regions, prefix: str, seconds: int) -> list[float]:
             while time.monotonic() < until:
                 name = f"{prefix}/{prober}/{number}"
                 number = number + 1
-                made = {"Name": name, "SecretString": "x", "ClientRequestToken": token(number), "AddReplicaRegions": [{"Region": REGION}]}
+                made = {
+                    "Name": name,
+                    "SecretString": "x",
+                    "ClientRequestToken": token(number),
+                    "AddReplicaRegions": [{"Region": REGION}],
+                }
                 assert home.exchange(door.sign("CreateSecret", made).render()).status == 200
                 answered = time.monotonic()
                 while away.exchange(regions.away.sign("GetSecretValue", {"SecretId": name}).render()).status != 200:
@@ -189,12 +221,18 @@ def measure_catching_up(table: Table, regions: Regions, changes: int) -> None:
     regions.wait_until_caught_up()
     taken = time.monotonic() - began
     table.add(
-        f"2 regions: {changes:,} changed secrets caught up, s", f"{taken:.1f}", goal=f"< {CATCH_UP_SECONDS}", met=taken < CATCH_UP_SECONDS)
+        f"2 regions: {changes:,} changed secrets caught up, s",
+        f"{taken:.1f}",
+        goal=f"< {CATCH_UP_SECONDS}",
+        met=taken < CATCH_UP_SECONDS,
+    )
 
 
 def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> None:
     """Writes each secret once per round, so that no two writes are merged into one delivery."""
-    sides = {replicated: regions.create(f"cost/{replicated}", count, replicated=replicated) for replicated in (True, False)}
+    sides = {
+        replicated: regions.create(f"cost/{replicated}", count, replicated=replicated) for replicated in (True, False)
+    }
     regions.wait_until_caught_up()
 
     def cost(names: Sequence[str]) -> float:
@@ -219,5 +257,9 @@ def measure_cost(table: Table, regions: Regions, rounds: int, count: int) -> Non
     with_replica, without = (statistics.median(side) * 1e6 for side in zip(*costs))
     ratio = statistics.median(one / other for one, other in costs)
     table.add(
-        "2 regions: processor time of a write that is replicated, us, of the primary's three nodes; peer one that is not",
-        f"{with_replica:.0f}", f"{without:.0f}", f"{ratio:.3f}")
+        "2 regions: processor time of a write that is replicated, us, of the "
+        "primary's three nodes; peer one that is not",
+        f"{with_replica:.0f}",
+        f"{without:.0f}",
+        f"{ratio:.3f}",
+    )

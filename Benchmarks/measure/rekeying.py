@@ -1,4 +1,5 @@
 """Measures how long a key rotation takes on three nodes, and how much it slows down reads."""
+
 from __future__ import annotations
 
 import json
@@ -33,10 +34,16 @@ def measure_rekeying(table: Table, place: Path, count: int, threads: int) -> Non
         gets = [door.sign("GetSecretValue", body).render() for body in bodies]
 
         def read_rate() -> float:
-            return wrk(url, gets, place, again=True, seconds=SLICE_SECONDS, threads=threads, pids=conclave.pids).requests_per_second
+            return wrk(
+                url, gets, place, again=True, seconds=SLICE_SECONDS, threads=threads, pids=conclave.pids
+            ).requests_per_second
 
         def rotated_at() -> int:
-            return int(json.loads(command("cluster", "status", "--data-dir", data, "--format", "json").stdout)["keys"].get("rotated_at", 0))
+            return int(
+                json.loads(command("cluster", "status", "--data-dir", data, "--format", "json").stdout)["keys"].get(
+                    "rotated_at", 0
+                )
+            )
 
         read_rate()
         baseline = [read_rate() for _ in range(BASELINE_SLICES)]
@@ -50,5 +57,10 @@ def measure_rekeying(table: Table, place: Path, count: int, threads: int) -> Non
         took = rotated_at() + 1 - began
         baseline += [read_rate() for _ in range(BASELINE_SLICES)]
     share = statistics.mean(during) / statistics.mean(baseline)
-    table.add(f"3 nodes, {count:,} data keys: from `rotate-keys` until the old keys are gone, s", f"{took:.0f}", goal="< 60", met=took < 60)
+    table.add(
+        f"3 nodes, {count:,} data keys: from `rotate-keys` until the old keys are gone, s",
+        f"{took:.0f}",
+        goal="< 60",
+        met=took < 60,
+    )
     table.add("… reads meanwhile, of their rate before and after", f"{share:.2f}", goal="≥ 0.9", met=share >= 0.9)

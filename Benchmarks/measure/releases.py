@@ -3,6 +3,7 @@ three.
 
 CPU time varies by 10% from hour to hour on a shared machine, so the goal for the cost is set in instructions.
 """
+
 from __future__ import annotations
 
 import shutil
@@ -24,7 +25,9 @@ WRITES_PER_SECOND = 12_000
 
 
 def measure_releases(table: Table, place: Path, loops: int, rounds: int, seconds: int) -> None:
-    old = subprocess.run([REPOSITORY / "Cluster" / "previous", "--build"], capture_output=True, text=True, check=True).stdout.strip()
+    old = subprocess.run(
+        [REPOSITORY / "Cluster" / "previous", "--build"], capture_output=True, text=True, check=True
+    ).stdout.strip()
     options = ["--event-loops", str(loops)]
     nodes = [
         Node(place / "new", options=options + without_trail(), log_level="info"),
@@ -55,7 +58,9 @@ def measure_releases(table: Table, place: Path, loops: int, rounds: int, seconds
 def measure_cluster_reads(table: Table, place: Path, old: Path, threads: int, rounds: int, seconds: int) -> None:
     def rate(side: Conclave, role: str) -> float:
         request = side.read(role)
-        return wrk(side.url(role), [request], place, again=True, seconds=seconds, threads=threads, pids=side.pids).requests_per_second
+        return wrk(
+            side.url(role), [request], place, again=True, seconds=seconds, threads=threads, pids=side.pids
+        ).requests_per_second
 
     rates: dict[str, list[tuple[float, float]]] = {LEADER: [], FOLLOWER: []}
     for number in range(rounds):
@@ -70,11 +75,16 @@ def measure_cluster_reads(table: Table, place: Path, old: Path, threads: int, ro
     for role, pairs in rates.items():
         ours, theirs = (statistics.median(side) for side in zip(*pairs))
         ratio = statistics.median(new / former for new, former in pairs)
-        what = f"3 nodes: linearizable reads on {role}, {CONNECTIONS} clients: requests/s; peer the release before this one"
+        what = (
+            f"3 nodes: linearizable reads on {role}, {CONNECTIONS} clients: "
+            "requests/s; peer the release before this one"
+        )
         table.add(what, f"{ours:,.0f}", f"{theirs:,.0f}", f"{ratio:.3f}", ">= 1", ratio >= 1)
 
 
-def in_new_process(node: Node, cost: Callable[[Node, Path, int, int], float], place: Path, loops: int, seconds: int) -> float:
+def in_new_process(
+    node: Node, cost: Callable[[Node, Path, int, int], float], place: Path, loops: int, seconds: int
+) -> float:
     """Measures in a new process, since memory layout changes a process's speed by 10% for its whole lifetime."""
     node.start()
     taken = cost(node, place, loops, seconds)
@@ -87,7 +97,9 @@ def report(table: Table, name: str, costs: Sequence[tuple[float, float]]) -> Non
     ratio = statistics.median(new / old for new, old in costs)
     table.add(
         f"{name}, {CONNECTIONS} connections: processor time a request, us; peer the release before this one",
-        f"{ours:.1f}", f"{theirs:.1f}", f"{ratio:.3f}",
+        f"{ours:.1f}",
+        f"{theirs:.1f}",
+        f"{ratio:.3f}",
     )
 
 

@@ -1,4 +1,5 @@
 """Estimates the resources that three nodes need for a given number of clients, from measured per-request costs."""
+
 from __future__ import annotations
 
 import math
@@ -36,10 +37,15 @@ def sizing(turns: Mapping[str, Turn], footprint: Footprint) -> str:
     columns = [requirements(clients, turns, footprint) for clients in CLIENT_COUNTS]
     lines = [[what, *(column[what] for column in columns)] for what in columns[0]]
     return (
-        f"Measured: three idle nodes take {footprint.idle_cores:.2f} cores. A node has up to {size(footprint.memory_bytes)} of memory under load, "
-        f"and {size(footprint.bytes_per_connection)} more for each open connection. On disk, a secret with one version takes "
+        f"Measured: three idle nodes take {footprint.idle_cores:.2f} cores. A node has up to "
+        f"{size(footprint.memory_bytes)} of memory under load, "
+        f"and {size(footprint.bytes_per_connection)} more for each open connection. On "
+        "disk, a secret with one version takes "
         f"{size(footprint.bytes_per_secret)}, and an audit record {footprint.bytes_per_record:.0f} bytes.\n\n"
-        + markdown(["calculated, for each of three nodes", *(f"{clients:,} clients" for clients in CLIENT_COUNTS)], lines))
+        + markdown(
+            ["calculated, for each of three nodes", *(f"{clients:,} clients" for clients in CLIENT_COUNTS)], lines
+        )
+    )
 
 
 def requirements(clients: int, turns: Mapping[str, Turn], footprint: Footprint) -> dict[str, str]:
@@ -52,7 +58,10 @@ def requirements(clients: int, turns: Mapping[str, Turn], footprint: Footprint) 
         reach.
         """
         total = connections * max(0, of(turns["connections"]) - of(turns["reads"]))
-        for rate, few, many in ((reads, turns["few-reads"], turns["reads"]), (writes, turns["few-writes"], turns["writes"])):
+        for rate, few, many in (
+            (reads, turns["few-reads"], turns["reads"]),
+            (writes, turns["few-writes"], turns["writes"]),
+        ):
             total += max(min(rate, few.rate) * of(few), rate * of(many))
         return total
 
@@ -62,7 +71,9 @@ def requirements(clients: int, turns: Mapping[str, Turn], footprint: Footprint) 
         "busy cores": format_number(cores / NODES),
         "cores to plan for": str(math.ceil(cores / (NODES - 1) / UTILIZATION)),
         "memory apart from the page cache": size(footprint.memory_bytes),
-        "the same if clients keep their connections": size(footprint.memory_bytes + clients / NODES * footprint.bytes_per_connection),
+        "the same if clients keep their connections": size(
+            footprint.memory_bytes + clients / NODES * footprint.bytes_per_connection
+        ),
         "database, best all in the page cache": size(clients * VERSIONS * footprint.bytes_per_secret),
         "a day of the audit trail, with copies": size((reads + writes) * DAY_SECONDS * footprint.bytes_per_record),
         "written to disk, a second": size(per_second(lambda turn: turn.disk_bytes) / NODES),
@@ -78,5 +89,7 @@ def format_number(number: float) -> str:
 
 
 def size(count: float) -> str:
-    unit, factor = next(((unit, factor) for unit, factor in (("GiB", 2**30), ("MiB", 2**20)) if count >= factor), ("KiB", 2**10))
+    unit, factor = next(
+        ((unit, factor) for unit, factor in (("GiB", 2**30), ("MiB", 2**20)) if count >= factor), ("KiB", 2**10)
+    )
     return f"{format_number(count / factor)} {unit}"

@@ -4,6 +4,7 @@ The speed of a shared machine varies by 25% from second to second, and only many
 same variation. A stopped server does no work during another's turn, though the kernel may finish one of its writes. Its
 timer-driven work runs in its own turns, and therefore more often per request.
 """
+
 from __future__ import annotations
 
 import os
@@ -62,7 +63,9 @@ def sent_count(pid: int) -> int:
 def stopped_load(contender: Contender, file: Path, again: bool, threads: int) -> Iterator[int]:
     """Yields the process ID of a wrk that is paused with SIGSTOP. On exit, checks that every response was a success."""
     command = wrk_command(contender.url, contender.requests, file, again=again, seconds=3_600, threads=threads)
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=wrk_environment()) as load:
+    with subprocess.Popen(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=wrk_environment()
+    ) as load:
         try:
             # Wait until wrk has read its request file and started sending.
             while load.poll() is None and sent_count(load.pid) < 100:
@@ -78,14 +81,21 @@ def stopped_load(contender: Contender, file: Path, again: bool, threads: int) ->
             output = load.communicate()[0]
             file.unlink()
     if wrk_result(contender.url, output)["count"] > 0.99 * len(contender.requests) and not again:
-        raise SystemExit(f"{contender.url} has used up its {len(contender.requests):,} requests: prepare more for this machine")
+        raise SystemExit(
+            f"{contender.url} has used up its {len(contender.requests):,} requests: prepare more for this machine"
+        )
 
 
-def take_turns(contenders: Sequence[Contender], place: Path, *, again: bool, seconds: float, threads: int) -> list[Totals]:
+def take_turns(
+    contenders: Sequence[Contender], place: Path, *, again: bool, seconds: float, threads: int
+) -> list[Totals]:
     """Runs each contender for a total of `seconds` after its warm-up turns."""
     works = [Totals() for _ in contenders]
     with ExitStack() as stack:
-        loads = [stack.enter_context(stopped_load(each, place / f"requests-{number}", again, threads)) for number, each in enumerate(contenders)]
+        loads = [
+            stack.enter_context(stopped_load(each, place / f"requests-{number}", again, threads))
+            for number, each in enumerate(contenders)
+        ]
         for contender in contenders:
             stack.callback(signal_all, contender.pids, signal.SIGCONT)
             signal_all(contender.pids, signal.SIGSTOP)

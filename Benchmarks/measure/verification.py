@@ -1,4 +1,5 @@
 """Measures the time and memory needed to verify, repair and compact a large state."""
+
 from __future__ import annotations
 
 import json
@@ -42,7 +43,9 @@ def timed_start(node: Node, *others: Node) -> tuple[float, float]:
 
 def measure_verification(table: Table, place: Path, sizes: list[int]) -> None:
     """Stores the secrets with the last release, so that the first start after an upgrade is measured too."""
-    old = subprocess.run([REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True).stdout.strip()
+    old = subprocess.run(
+        [REPOSITORY / "Cluster/previous", "--last", "--build"], capture_output=True, text=True, check=True
+    ).stdout.strip()
     for size in sizes:
         what = f"{size:,} secrets"
         cluster = Cluster(place / f"verification-{size}", binary=old, options=without_trail())
@@ -71,8 +74,13 @@ def measure_start(table: Table, node: Node, what: str) -> None:
     hashing = time.monotonic() - began
     seconds, memory = timed_start(node)
     table.add(
-        f"{what}, {file.stat().st_size >> 20} MiB: start with verification, s; peer sha256sum", f"{seconds:.2f}", f"{hashing:.2f}",
-        f"{seconds / hashing:.2f}", f"≤ {SHA256SUM_RATIO_MAX}", seconds <= SHA256SUM_RATIO_MAX * hashing)
+        f"{what}, {file.stat().st_size >> 20} MiB: start with verification, s; peer sha256sum",
+        f"{seconds:.2f}",
+        f"{hashing:.2f}",
+        f"{seconds / hashing:.2f}",
+        f"≤ {SHA256SUM_RATIO_MAX}",
+        seconds <= SHA256SUM_RATIO_MAX * hashing,
+    )
     table.add("… memory, MiB", f"{memory:.0f}", goal=f"< {MEMORY_MIB}", met=memory < MEMORY_MIB)
     began = time.monotonic()
     report = json.loads(conclave("operator", "compact", "--data-dir", node.data, "--format", "json").stdout)

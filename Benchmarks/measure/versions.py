@@ -1,4 +1,5 @@
 """Compares the cost of a write on three nodes for secrets with many versions and with few."""
+
 from __future__ import annotations
 
 import statistics
@@ -30,11 +31,19 @@ def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: i
     count = -(-rounds * WRITES // WRITES_PER_SECRET)
     sides = {few: [f"versions/{few}/{number:06d}" for number in range(count)] for few in (1, MANY)}
     for names in sides.values():
-        load_all(door, "CreateSecret", [{"Name": name, "ClientRequestToken": token(number)} for number, name in enumerate(names)])
+        load_all(
+            door,
+            "CreateSecret",
+            [{"Name": name, "ClientRequestToken": token(number)} for number, name in enumerate(names)],
+        )
     say(f"{count} secrets get {MANY} versions each")
     text = value()
     for _ in range(MANY):
-        load_all(door, "PutSecretValue", [{"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text} for name in sides[MANY]])
+        load_all(
+            door,
+            "PutSecretValue",
+            [{"SecretId": name, "ClientRequestToken": str(uuid.uuid4()), "SecretString": text} for name in sides[MANY]],
+        )
     costs = []
     for number in range(rounds):
         # Alternate which variant goes first.
@@ -44,6 +53,11 @@ def measure_versions(table: Table, conclave: Conclave, place: Path, *, rounds: i
     many, few = (statistics.median(side) * 1e6 for side in zip(*costs))
     ratio = statistics.median(one / other for one, other in costs)
     table.add(
-        f"3 nodes: processor time of a write to a secret of {MANY} versions and more, us, {CONNECTIONS} clients; peer secrets of few versions",
-        f"{many:.0f}", f"{few:.0f}", f"{ratio:.3f}", f"<= {RATIO_MAX}", ratio <= RATIO_MAX,
+        f"3 nodes: processor time of a write to a secret of {MANY} versions and more, us, "
+        f"{CONNECTIONS} clients; peer secrets of few versions",
+        f"{many:.0f}",
+        f"{few:.0f}",
+        f"{ratio:.3f}",
+        f"<= {RATIO_MAX}",
+        ratio <= RATIO_MAX,
     )

@@ -1,4 +1,5 @@
 """Measures watch latency, the cost of idle watchers, and how long the command line takes to read a secret."""
+
 from __future__ import annotations
 
 import json
@@ -71,7 +72,9 @@ def put_call(door: Door, name: str, number: int) -> bytes:
     return bytes(door.sign("PutSecretValue", members).render())
 
 
-def measure_lag(table: Table, conclave: Conclave, writer_role: str, watcher_role: str, numbers: range, secrets: int) -> None:
+def measure_lag(
+    table: Table, conclave: Conclave, writer_role: str, watcher_role: str, numbers: range, secrets: int
+) -> None:
     writer_door = conclave.door(writer_role)
     watcher_door = conclave.door(watcher_role)
     writes = []
@@ -94,8 +97,13 @@ def measure_lag(table: Table, conclave: Conclave, writer_role: str, watcher_role
             cursor = notification["Cursor"]
     ratio = statistics.median(lags) / statistics.median(writes)
     table.add(
-        f"from a write's answer by {writer_role} until a watcher on {watcher_role} knows, median / p99, ms", median_and_p99(lags),
-        f"the write: {median_and_p99(writes)}", f"{ratio:.2f}", goal="< 1", met=ratio < 1)
+        f"from a write's answer by {writer_role} until a watcher on {watcher_role} knows, median / p99, ms",
+        median_and_p99(lags),
+        f"the write: {median_and_p99(writes)}",
+        f"{ratio:.2f}",
+        goal="< 1",
+        met=ratio < 1,
+    )
 
 
 def median_and_p99(times: list[float]) -> str:
@@ -104,24 +112,48 @@ def median_and_p99(times: list[float]) -> str:
 
 def measure_get(table: Table, door: Door, rounds: int) -> None:
     environment = plain_environment(
-        AWS_ENDPOINT_URL=f"https://{door.host}", AWS_CA_BUNDLE=door.ca_file, AWS_DEFAULT_REGION=door.signer.region,
-        AWS_ACCESS_KEY_ID=door.signer.access_key_id, AWS_SECRET_ACCESS_KEY=door.signer.secret_access_key, AWS_CONFIG_FILE=os.devnull,
-        AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_EC2_METADATA_DISABLED="true", NO_PROXY="127.0.0.1")
+        AWS_ENDPOINT_URL=f"https://{door.host}",
+        AWS_CA_BUNDLE=door.ca_file,
+        AWS_DEFAULT_REGION=door.signer.region,
+        AWS_ACCESS_KEY_ID=door.signer.access_key_id,
+        AWS_SECRET_ACCESS_KEY=door.signer.secret_access_key,
+        AWS_CONFIG_FILE=os.devnull,
+        AWS_SHARED_CREDENTIALS_FILE=os.devnull,
+        AWS_EC2_METADATA_DISABLED="true",
+        NO_PROXY="127.0.0.1",
+    )
 
     def run(command: list[str]) -> tuple[float, bytes]:
         began = time.perf_counter()
-        printed = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True).stdout
+        printed = subprocess.run(
+            command, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, check=True
+        ).stdout
         return 1000 * (time.perf_counter() - began), printed.strip()
 
-    aws = [str(Path(sys.executable).with_name("aws")), "secretsmanager", "get-secret-value", "--query", "SecretString", "--output", "text"]
+    aws = [
+        str(Path(sys.executable).with_name("aws")),
+        "secretsmanager",
+        "get-secret-value",
+        "--query",
+        "SecretString",
+        "--output",
+        "text",
+    ]
     # The first round warms the caches of both commands and is discarded.
-    turns = [(run([executable(), "secret", "get", "read"]), run([*aws, "--secret-id", "read"])) for _ in range(rounds + 1)][1:]
+    turns = [
+        (run([executable(), "secret", "get", "read"]), run([*aws, "--secret-id", "read"])) for _ in range(rounds + 1)
+    ][1:]
     assert all(ours[1] == theirs[1] for ours, theirs in turns), "the two commands print different values"
     our_time, their_time = (statistics.median(turn[side][0] for turn in turns) for side in (0, 1))
     ratio = their_time / our_time
     table.add(
-        "`conclave secret get`, whole process, ms", f"{our_time:.1f}", f"AWS CLI: {their_time:.0f}", f"{ratio:.1f}",
-        goal=f">= {SPEEDUP_GOAL} (floor {SPEEDUP_FLOOR})", met=ratio >= SPEEDUP_GOAL)
+        "`conclave secret get`, whole process, ms",
+        f"{our_time:.1f}",
+        f"AWS CLI: {their_time:.0f}",
+        f"{ratio:.1f}",
+        goal=f">= {SPEEDUP_GOAL} (floor {SPEEDUP_FLOOR})",
+        met=ratio >= SPEEDUP_GOAL,
+    )
 
 
 class IdleWatchers:
@@ -144,7 +176,9 @@ class IdleWatchers:
         # This call also consumes the TLS session tickets, which would make the socket look readable.
         connection.send(watch_call(self._door, secret_name(number), Cursor=self._first_cursor, WaitSeconds=0))
         cursor = read_success(connection)["Cursor"]
-        connection.send(watch_call(self._door, secret_name(number), Cursor=cursor, WaitSeconds=1 + number % WAIT_SECONDS))
+        connection.send(
+            watch_call(self._door, secret_name(number), Cursor=cursor, WaitSeconds=1 + number % WAIT_SECONDS)
+        )
 
     def serve(self, seconds: float) -> int:
         """Renews finished watch calls for `seconds`. Returns how many finished."""
@@ -192,8 +226,16 @@ def measure_idle(table: Table, conclave: Conclave, count: int, seconds: int) -> 
         assert watchers.heard == [secret_name(count - 1)], f"the watchers heard of {watchers.heard}"
     what = f"a follower with {count:,} idle watchers"
     table.add(
-        f"{what}, which call {rate:.0f} times a second, % of a core", f"{core:.1f}", f"without them: {core_alone:.1f}",
-        goal=f"<= {CORE_PERCENT_GOAL} (floor {CORE_PERCENT_FLOOR})", met=core <= CORE_PERCENT_GOAL)
+        f"{what}, which call {rate:.0f} times a second, % of a core",
+        f"{core:.1f}",
+        f"without them: {core_alone:.1f}",
+        goal=f"<= {CORE_PERCENT_GOAL} (floor {CORE_PERCENT_FLOOR})",
+        met=core <= CORE_PERCENT_GOAL,
+    )
     table.add(
-        f"{what}, MiB", f"{memory:.0f}", f"without them: {memory_alone:.0f}", goal=f"<= {MEMORY_MIB_GOAL} (floor {MEMORY_MIB_FLOOR})",
-        met=memory <= MEMORY_MIB_GOAL)
+        f"{what}, MiB",
+        f"{memory:.0f}",
+        f"without them: {memory_alone:.0f}",
+        goal=f"<= {MEMORY_MIB_GOAL} (floor {MEMORY_MIB_FLOOR})",
+        met=memory <= MEMORY_MIB_GOAL,
+    )

@@ -1,4 +1,5 @@
 """Helpers for the account that two regions share."""
+
 from __future__ import annotations
 
 import random
@@ -27,6 +28,7 @@ class Caller:
 
         :raises NotInTime: if the call does not succeed in time.
         """
+
         def attempt() -> dict[str, Any]:
             answer = self.call(operation, **parameters)
             return answer.response if answer.kind == "ok" else {}
@@ -66,7 +68,9 @@ def wait_for_users(one: Cluster, other: Cluster) -> None:
     callers = [Caller(cluster, "iam") for cluster in (one, other)]
 
     def agree() -> bool:
-        here, there = ({user["UserName"] for user in iam.insist("list_users", MaxItems=1000)["Users"]} for iam in callers)
+        here, there = (
+            {user["UserName"] for user in iam.insist("list_users", MaxItems=1000)["Users"]} for iam in callers
+        )
         return here == there and all((name in here) == is_there for name, is_there in one.users.items())
 
     wait_for(agree, RETRY_SECONDS, "both regions to have the users that the home has answered for")

@@ -1,4 +1,5 @@
 """Deletions scheduled before the faults begin. They are due in a week, so the resources must still exist at the end."""
+
 from __future__ import annotations
 
 import uuid
@@ -20,7 +21,9 @@ class ScheduledDeletions:
         self._secrets = Caller(cluster)
         self._keys = Caller(cluster, "kms")
         self._name = "scheduled/deletion"
-        self._secrets.insist("create_secret", Name=self._name, SecretString="recoverable", ClientRequestToken=str(uuid.uuid4()))
+        self._secrets.insist(
+            "create_secret", Name=self._name, SecretString="recoverable", ClientRequestToken=str(uuid.uuid4())
+        )
         self._secrets.insist("delete_secret", SecretId=self._name, RecoveryWindowInDays=WINDOW_DAYS)
         self._key = self._keys.insist("create_key")["KeyMetadata"]["KeyId"]
         self._keys.insist("schedule_key_deletion", KeyId=self._key, PendingWindowInDays=WINDOW_DAYS)
@@ -34,7 +37,11 @@ class ScheduledDeletions:
             }
         except NotInTime as timeout:
             return [str(timeout)]
-        return [f"{what} was destroyed {WINDOW_DAYS} days before its deletion date" for what, exists in found.items() if not exists]
+        return [
+            f"{what} was destroyed {WINDOW_DAYS} days before its deletion date"
+            for what, exists in found.items()
+            if not exists
+        ]
 
 
 def resource_exists(caller: Caller, operation: str, **parameters: Any) -> bool:
@@ -42,6 +49,7 @@ def resource_exists(caller: Caller, operation: str, **parameters: Any) -> bool:
 
     :raises NotInTime: if no node gives a definite answer.
     """
+
     def answers() -> list[Answer]:
         answer = caller.call(operation, **parameters)
         return [answer] if answer.kind == "ok" or answer.code in NOT_FOUND_CODES else []

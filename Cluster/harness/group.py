@@ -1,4 +1,5 @@
 """The leader, members and health of a cluster, shared by tests, chaos runs and benchmarks."""
+
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
@@ -60,7 +61,11 @@ class NodeGroup(ABC, Generic[N]):
     def is_healthy(self) -> bool:
         """Whether the cluster reports itself healthy, and has one voter for each node and no other member."""
         status = self.status()
-        return status is not None and status.health == "healthy" and [member.voter for member in status.members] == [True] * len(self.all_nodes())
+        return (
+            status is not None
+            and status.health == "healthy"
+            and [member.voter for member in status.members] == [True] * len(self.all_nodes())
+        )
 
     def wait_until_healthy(self, seconds: float | None = None) -> None:
         wait_for(self.is_healthy, seconds or self.health_timeout, "every node to serve and vote", every=0.1)

@@ -1,4 +1,5 @@
 """The Parameter Store workload of the chaos clients."""
+
 from __future__ import annotations
 
 from typing import Any
@@ -42,18 +43,32 @@ class Parameter(Object):
     def _write(self, client: Client, op: str) -> None:
         value = client.bench.new_number()
         answer = client.call(
-            "put_parameter", Name=self.key, Value=f"{VALUE_PREFIX}{value}", Type=client.rng.choice(["String", "SecureString"]), Overwrite=op == "put")
+            "put_parameter",
+            Name=self.key,
+            Value=f"{VALUE_PREFIX}{value}",
+            Type=client.rng.choice(["String", "SecureString"]),
+            Overwrite=op == "put",
+        )
         self._count(answer, True)
         version = answer.response.get("Version")
         if answer.kind != "refused":
             self._writes[value] = version
-        client.note(self.model, self.key, op, {"value": value}, answer, {"done": answer.kind == "ok", "version": version})
+        client.note(
+            self.model, self.key, op, {"value": value}, answer, {"done": answer.kind == "ok", "version": version}
+        )
 
     def _get(self, client: Client, node: int | None = None) -> bool:
         answer = client.call("get_parameter", node, Name=self.key, WithDecryption=True)
         self._count(answer, False)
         found = answer.response.get("Parameter")
-        client.note(self.model, self.key, "get", {}, answer, {"value": number_in(found) if found else 0, "version": found["Version"] if found else 0})
+        client.note(
+            self.model,
+            self.key,
+            "get",
+            {},
+            answer,
+            {"value": number_in(found) if found else 0, "version": found["Version"] if found else 0},
+        )
         return answer.kind in ("ok", "refused")
 
     def look(self, client: Client, node: int) -> bool:
@@ -67,7 +82,9 @@ class Parameter(Object):
         if [version["Version"] for version in versions] != list(range(1, len(set(values)) + 1)):
             client.finding(self.key, "GetParameterHistory", answer, "the versions have a gap, or a write has made two")
         if any(self._writes.get(value, 0) not in (None, place) for place, value in enumerate(values, start=1)):
-            client.finding(self.key, "GetParameterHistory", answer, "a value has another version than its writer was told")
+            client.finding(
+                self.key, "GetParameterHistory", answer, "a value has another version than its writer was told"
+            )
         # If the parameter can be deleted, its history does not show whether a write took effect.
         absent = [] if self.weights["delete"] else [value for value in self._writes if value not in values]
         client.note(self.model, self.key, "settle", {}, answer, {"present": values, "absent": absent})

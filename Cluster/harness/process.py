@@ -1,4 +1,5 @@
 """The process of a node, shared by tests, chaos runs and benchmarks."""
+
 from __future__ import annotations
 
 import os
@@ -38,10 +39,19 @@ class NodeProcess:
         (self.data / "address").unlink(missing_ok=True)
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                command, env=plain_environment(**environment), cwd=self.log.parent, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **popen_options)
+                command,
+                env=plain_environment(**environment),
+                cwd=self.log.parent,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                **popen_options,
+            )
 
     def wait_for_start(self, is_ready: Callable[[], T], seconds: float = START_SECONDS) -> T:
-        """Returns the first true value of `is_ready`. Fails with the end of the log if the node exits or takes too long."""
+        """Returns the first true value of `is_ready`. Fails with the end of the log if the node exits or takes too
+        long.
+        """
 
         def check() -> T:
             if not self.is_running:

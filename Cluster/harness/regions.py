@@ -1,4 +1,5 @@
 """Faults between two paired regions. Each fault starts at a randomly chosen one of them."""
+
 from __future__ import annotations
 
 from functools import partial

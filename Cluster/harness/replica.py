@@ -1,4 +1,5 @@
 """A workload: a secret that is written in one region and read in another, where it may be promoted midway."""
+
 from __future__ import annotations
 
 import threading
@@ -57,8 +58,13 @@ class Replica(Object):
             self._should_force = client.rng.random() < self.forced_share
         value = client.bench.new_number()
         answer = client.call(
-            "create_secret", self._node(client, self._primary), Name=self.key, SecretString=f"{VALUE_PREFIX}{value}", ClientRequestToken=token(value),
-            AddReplicaRegions=[{"Region": there}])
+            "create_secret",
+            self._node(client, self._primary),
+            Name=self.key,
+            SecretString=f"{VALUE_PREFIX}{value}",
+            ClientRequestToken=token(value),
+            AddReplicaRegions=[{"Region": there}],
+        )
         client.note(self.model, self.key, "put", {"value": value, "in": "primary", "region": here}, answer, {})
         self._losses = client.bench.endpoints.losses(here)
         self._primary.last = value
@@ -101,8 +107,21 @@ class Replica(Object):
     def _write(self, client: Client, side: Side) -> None:
         value = side.open = side.open or client.bench.new_number()
         answer = client.call(
-            "put_secret_value", self._node(client, side), SecretId=self.key, SecretString=f"{VALUE_PREFIX}{value}", ClientRequestToken=token(value))
-        client.note(self.model, self.key, "put", {"value": value, "in": side.role}, answer, {}, "fail" if answer.kind == "refused" else "")
+            "put_secret_value",
+            self._node(client, side),
+            SecretId=self.key,
+            SecretString=f"{VALUE_PREFIX}{value}",
+            ClientRequestToken=token(value),
+        )
+        client.note(
+            self.model,
+            self.key,
+            "put",
+            {"value": value, "in": side.role},
+            answer,
+            {},
+            "fail" if answer.kind == "refused" else "",
+        )
         if answer.kind == "ok":
             side.open = None
             side.last = value
@@ -115,8 +134,12 @@ class Replica(Object):
         If the outcome is unknown, the request may still run later, so the promotion is cancelled.
         """
         answer = client.call(
-            "replicate_secret_to_regions", self._node(client, self._primary), SecretId=self.key, AddReplicaRegions=[{"Region": self._replica.region}],
-            ForceOverwriteReplicaSecret=True)
+            "replicate_secret_to_regions",
+            self._node(client, self._primary),
+            SecretId=self.key,
+            AddReplicaRegions=[{"Region": self._replica.region}],
+            ForceOverwriteReplicaSecret=True,
+        )
         client.note(self.model, self.key, "insist", {}, answer, {})
         if answer.kind == "unknown":
             self._promotion = None
@@ -129,7 +152,15 @@ class Replica(Object):
         """
         answer = client.call("stop_replication_to_replica", self._node(client, self._replica), SecretId=self.key)
         self._is_promoted = answer.kind == "ok" or answer.code == "InvalidParameterException"
-        client.note(self.model, self.key, "promote", {}, answer, {}, "ok" if self._is_promoted else "fail" if answer.kind == "refused" else "")
+        client.note(
+            self.model,
+            self.key,
+            "promote",
+            {},
+            answer,
+            {},
+            "ok" if self._is_promoted else "fail" if answer.kind == "refused" else "",
+        )
 
     def _read(self, client: Client, node: int) -> bool:
         """Reads from the replica's region. Records version 0 while the replica does not exist."""
@@ -149,7 +180,9 @@ class Replica(Object):
             second, labelled = client.versions(self.key, self._node(client, side), deprecated=False)
             if answer.kind != "ok" or second.kind != "ok":
                 return False
-            client.note(self.model, self.key, "settle", {"in": side.role}, answer, {"versions": versions, "labelled": labelled})
+            client.note(
+                self.model, self.key, "settle", {"in": side.role}, answer, {"versions": versions, "labelled": labelled}
+            )
         return True
 
     def look(self, client: Client, node: int) -> bool:

@@ -3,6 +3,7 @@
 A secret has one writer per region, which starts a version only after the previous one is acknowledged. Version numbers
 therefore reflect age, and a promoted secret's own versions are newer than all versions from its former primary.
 """
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -45,7 +46,10 @@ class SecretHistory:
         self.own = {line["args"]["value"] for line in self._of("put", "replica")}
         self.promoted = min((line["return"] for line in self._answered("promote")), default=None)
         made = self.lines[0]
-        lost = min((begin for begin, end in losses.get(made.get("args", {}).get("region"), ()) if made["call"] < end), default=None)
+        lost = min(
+            (begin for begin, end in losses.get(made.get("args", {}).get("region"), ()) if made["call"] < end),
+            default=None,
+        )
         # The time from which the secret may have been taken over with its whole region. Later writes to its primary may
         # be lost, and a rejoining region receives only labelled versions.
         self.taken_over = None if lost is None or (self.promoted is not None and self.promoted < lost) else lost
@@ -61,7 +65,14 @@ class SecretHistory:
 
     def broken(self) -> list[str]:
         """Returns a description of each violated guarantee."""
-        return [*self._phantom_reads(), *self._regressions(), *self._late_updates(), *self._lost_writes(), *self._stale_reads(), *self._refusals()]
+        return [
+            *self._phantom_reads(),
+            *self._regressions(),
+            *self._late_updates(),
+            *self._lost_writes(),
+            *self._stale_reads(),
+            *self._refusals(),
+        ]
 
     def _is_before_takeover(self, line: Line) -> bool:
         return self.taken_over is None or line["return"] < self.taken_over
@@ -69,14 +80,22 @@ class SecretHistory:
     def _refusals(self) -> Iterable[str]:
         """Only a primary that was taken over may refuse writes."""
         for line in (*self._of("put", "primary"), *self._of("put", "replica")):
-            if line["outcome"] == "fail" and line.get("code") in DECIDED and (line["args"]["in"] == "replica" or self._is_before_takeover(line)):
+            if (
+                line["outcome"] == "fail"
+                and line.get("code") in DECIDED
+                and (line["args"]["in"] == "replica" or self._is_before_takeover(line))
+            ):
                 yield f"refused a write: {line}"
 
     def _phantom_reads(self) -> Iterable[str]:
         begun: dict[int, int] = {0: 0}
         for line in (*self._of("put", "primary"), *self._of("put", "replica")):
             begun.setdefault(line["args"]["value"], line["call"])
-        had = {version for line in self._answered("settle", "primary") for version in line["result"]["versions"]} | self.own | {0}
+        had = (
+            {version for line in self._answered("settle", "primary") for version in line["result"]["versions"]}
+            | self.own
+            | {0}
+        )
         if self.taken_over is not None:
             had |= {line["args"]["value"] for line in self._of("put", "primary") if line["outcome"] != "fail"}
         for line in self._answered("get"):
@@ -96,7 +115,10 @@ class SecretHistory:
             while known and known[-1][0] < line["call"]:
                 newest = max(newest, known.pop()[1])
             if self._age(line["result"]["value"]) < newest:
-                yield f"went back from {'its own ' if newest[0] else ''}version {newest[1]} to {line['result']['value']}: {line}"
+                yield (
+                    f"went back from {'its own ' if newest[0] else ''}version {newest[1]} "
+                    f"to {line['result']['value']}: {line}"
+                )
 
     # A promoted secret must not receive further versions from its former primary.
     def _late_updates(self) -> Iterable[str]:
@@ -123,10 +145,17 @@ class SecretHistory:
         if settled is None or is_promoted:
             return
         # A former primary keeps its undelivered versions, but without labels.
-        newest = {max(line["result"]["labelled"]) for side in ("primary", "replica") for line in self._answered("settle", side)}
+        newest = {
+            max(line["result"]["labelled"])
+            for side in ("primary", "replica")
+            for line in self._answered("settle", side)
+        }
         if self.taken_over is not None and len(newest) > 1:
             yield f"differs from its former primary after the rejoin: versions {sorted(newest)}"
-        last = max((line["args"]["value"] for line in self._answered("put", "primary") if self._is_before_takeover(line)), default=0)
+        last = max(
+            (line["args"]["value"] for line in self._answered("put", "primary") if self._is_before_takeover(line)),
+            default=0,
+        )
         for line in self._answered("get"):
             if line["call"] > settled and line["result"]["value"] < last:
                 yield f"never came to version {last}: {line}"
@@ -136,9 +165,12 @@ class SecretHistory:
         the promotion.
         """
         readings = sorted(
-            (line["return"], line["result"]["value"]) for line in self._answered("get")
-            if line["result"]["value"] not in self.own and (self.promoted is None or line["return"] < self.promoted)
-            and self._is_before_takeover(line))
+            (line["return"], line["result"]["value"])
+            for line in self._answered("get")
+            if line["result"]["value"] not in self.own
+            and (self.promoted is None or line["return"] < self.promoted)
+            and self._is_before_takeover(line)
+        )
         writes = sorted((line["args"]["value"], line["return"]) for line in self._answered("put", "primary"))
         arrivals = []
         for seen, shown in readings:
@@ -162,7 +194,8 @@ class Lag:
     def __str__(self) -> str:
         return (
             f"in calm {spread(self.in_calm)}; under faults {spread(self.under_faults)}; "
-            f"{self.convergence:.1f} s after the last healing all was there")
+            f"{self.convergence:.1f} s after the last healing all was there"
+        )
 
 
 def spread(seconds: list[float]) -> str:
@@ -179,7 +212,9 @@ def lag(arrivals: Sequence[Arrival], healed: int, stopped: int) -> Lag:
     converged = max([healed, *(one.seen for one in arrivals if one.written <= healed)])
     return Lag(
         under_faults=[one.seconds for one in arrivals if one.written <= healed],
-        in_calm=[one.seconds for one in arrivals if converged < one.written and one.seen < stopped], convergence=(converged - healed) / 1e9)
+        in_calm=[one.seconds for one in arrivals if converged < one.written and one.seen < stopped],
+        convergence=(converged - healed) / 1e9,
+    )
 
 
 def check(lines: Iterable[Line], healed: int, stopped: int, losses: Losses | None = None) -> tuple[dict[str, Any], Lag]:
@@ -193,8 +228,14 @@ def check(lines: Iterable[Line], healed: int, stopped: int, losses: Losses | Non
     if seen.convergence > CONVERGENCE_SECONDS:
         broken["all secrets"] = [f"came late: {seen}"]
     model = {
-        "model": "replica", "operations": sum(map(len, by_key.values())), "linearizable": len(secrets) - len(broken.keys() & secrets.keys()),
-        "violated": len(broken), "undecided": 0}
+        "model": "replica",
+        "operations": sum(map(len, by_key.values())),
+        "linearizable": len(secrets) - len(broken.keys() & secrets.keys()),
+        "violated": len(broken),
+        "undecided": 0,
+    }
     findings = [
-        {"verdict": "violation", "model": "replica", "key": key, "details": "\n".join(promises[:SHOWN_MAX])} for key, promises in broken.items()]
+        {"verdict": "violation", "model": "replica", "key": key, "details": "\n".join(promises[:SHOWN_MAX])}
+        for key, promises in broken.items()
+    ]
     return {"exitCode": int(bool(broken)), "models": [model], "findings": findings}, seen

@@ -1,6 +1,7 @@
 """Creates boto3 clients that share botocore's data files, since loading those takes ten times as long as creating a
 client.
 """
+
 from __future__ import annotations
 
 from typing import Any

@@ -1,4 +1,5 @@
 """Faults in a node's state file. No command undoes them."""
+
 from __future__ import annotations
 
 import struct
@@ -13,7 +14,9 @@ REPAIR_SECONDS = 60
 
 
 class DamageState(Fault):
-    """Flips a bit or zeroes a page in the state file, under the running node or while it is down. The node must repair itself."""
+    """Flips a bit or zeroes a page in the state file, under the running node or while it is down. The node must repair
+    itself.
+    """
 
     name = "damage-state"
     hold = (0, 0)

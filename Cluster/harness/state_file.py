@@ -1,4 +1,5 @@
 """Finds rows and pages in a node's LMDB file, and damages them."""
+
 from __future__ import annotations
 
 import os
@@ -49,7 +50,7 @@ class StateFile:
             self.rows[name] = list(self._walk(self._number(entry.value_offset + 40), self.pages.setdefault(name, [])))
 
     def _number(self, offset: int) -> int:
-        return int.from_bytes(self.content[offset:offset + 8], "little")
+        return int.from_bytes(self.content[offset : offset + 8], "little")
 
     def _walk(self, page: int, pages: list[int]) -> Iterator[Row]:
         if page == NO_PAGE:
@@ -63,8 +64,12 @@ class StateFile:
             if flags & BRANCH_FLAG:
                 yield from self._walk(number, pages)
                 continue
-            value = self._number(key + key_bytes) * PAGE_BYTES + HEADER_BYTES if node_flags & OVERFLOW_FLAG else key + key_bytes
-            yield Row(self.content[key:key + key_bytes], key, value, number)
+            value = (
+                self._number(key + key_bytes) * PAGE_BYTES + HEADER_BYTES
+                if node_flags & OVERFLOW_FLAG
+                else key + key_bytes
+            )
+            yield Row(self.content[key : key + key_bytes], key, value, number)
 
     def row(self, table: str, part: bytes = b"") -> Row:
         """The first row whose key contains `part`."""
@@ -86,7 +91,7 @@ class StateFile:
     def corrupt_value(self, row: Row) -> None:
         """Inverts the value's last four bytes, since a salvage could correct a single flipped bit."""
         end = row.value_offset + row.value_bytes
-        self.write(end - 4, bytes(byte ^ 0xFF for byte in self.content[end - 4:end]))
+        self.write(end - 4, bytes(byte ^ 0xFF for byte in self.content[end - 4 : end]))
 
     def zero(self, page: int) -> None:
         self.write(page * PAGE_BYTES, bytes(PAGE_BYTES))

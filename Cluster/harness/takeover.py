@@ -1,4 +1,5 @@
 """The drill for a lost region from docs/run/regions.md, run while clients keep working in both regions."""
+
 from __future__ import annotations
 
 import time
@@ -20,6 +21,7 @@ FIRST, SHARED, LATE, PROMOTED, FENCED = range(1, 6)
 
 def operate(cluster: Cluster, *arguments: str) -> Any:
     """Runs a `conclave region` command, and retries it if it is interrupted, as an operator would."""
+
     def attempt() -> Any:
         try:
             return cluster.operate(*arguments)
@@ -54,7 +56,10 @@ class TakeOver(RegionFault):
             lost.publish()
         home = set_user(self.both, f"user-{self.rng.getrandbits(48):x}", True)
         wait_for_users(lost, heir)
-        return f"{lost.region} {'killed' if is_killed else 'cut off'}; promotion {plan['number']} took {plan['replicas']} secrets; {home} is home"
+        return (
+            f"{lost.region} {'killed' if is_killed else 'cut off'}; promotion {plan['number']} took "
+            f"{plan['replicas']} secrets; {home} is home"
+        )
 
     @staticmethod
     def _version(number: int) -> dict[str, str]:
@@ -62,14 +67,21 @@ class TakeOver(RegionFault):
 
     def _wait_for_version(self, cluster: Cluster, number: int) -> None:
         wait_for(
-            lambda: self._callers[cluster].call("get_secret_value", SecretId=self._key).response.get("VersionId") == token(number),
-            STEP_SECONDS, f"{cluster.region} to show version {number} of {self._key}")
+            lambda: (
+                self._callers[cluster].call("get_secret_value", SecretId=self._key).response.get("VersionId")
+                == token(number)
+            ),
+            STEP_SECONDS,
+            f"{cluster.region} to show version {number} of {self._key}",
+        )
 
     def _prepare(self, lost: Cluster, heir: Cluster) -> None:
         """Waits for two rounds of deliveries. Everything written before them has then arrived, and must survive the
         promotion.
         """
-        self._callers[lost].insist("create_secret", Name=self._key, AddReplicaRegions=[{"Region": heir.region}], **self._version(FIRST))
+        self._callers[lost].insist(
+            "create_secret", Name=self._key, AddReplicaRegions=[{"Region": heir.region}], **self._version(FIRST)
+        )
         self._wait_for_version(heir, FIRST)
         self._callers[lost].insist("put_secret_value", SecretId=self._key, **self._version(SHARED))
         self._wait_for_version(heir, SHARED)
@@ -91,7 +103,10 @@ class TakeOver(RegionFault):
             return any(row["name"] == self._key and token(LATE) in row["lost_versions"] for row in plan["secrets"])
 
         def is_refused() -> bool:
-            return self._callers[lost].call("put_secret_value", SecretId=self._key, **self._version(FENCED)).kind == "refused"
+            return (
+                self._callers[lost].call("put_secret_value", SecretId=self._key, **self._version(FENCED)).kind
+                == "refused"
+            )
 
         lost.heal()
         lost.wait_until_healthy()
@@ -109,4 +124,7 @@ class TakeOver(RegionFault):
         """Waits until all changes that are pending now have been delivered."""
         began = time.monotonic()
         wait_for(
-            lambda: time.monotonic() - began > operate(cluster, "list")["regions"][0]["lag_seconds"], STEP_SECONDS, f"{cluster.region} to deliver")
+            lambda: time.monotonic() - began > operate(cluster, "list")["regions"][0]["lag_seconds"],
+            STEP_SECONDS,
+            f"{cluster.region} to deliver",
+        )

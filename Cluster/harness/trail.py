@@ -4,6 +4,7 @@ client saw.
 An answer is a call whose `Answer` is `ok` or `refused`. For a node that is gone, a call counts only if the node
 answered it before its removal was requested, or more than ten seconds before it was destroyed.
 """
+
 from __future__ import annotations
 
 import json
@@ -29,7 +30,10 @@ def must_outlive(call: dict[str, Any], gone: Mapping[int, int]) -> bool:
 
 
 def compare(
-    calls: Iterable[dict[str, Any]], records: Iterable[dict[str, Any]], members: Collection[int], gone: Mapping[int, int]
+    calls: Iterable[dict[str, Any]],
+    records: Iterable[dict[str, Any]],
+    members: Collection[int],
+    gone: Mapping[int, int],
 ) -> tuple[list[str], str]:
     """Returns the findings and a summary of what was checked.
 
@@ -62,7 +66,9 @@ def compare(
         "calls with too many records": [request for request, count in (counts | addenda).items() if count > 1],
         "versions without a record of their write": list((sent & seen) - written),
     }
-    findings = [f"{what}: {len(ids):,}, such as {', '.join(sorted(ids)[:SHOWN_MAX])}" for what, ids in wrong.items() if ids]
+    findings = [
+        f"{what}: {len(ids):,}, such as {', '.join(sorted(ids)[:SHOWN_MAX])}" for what, ids in wrong.items() if ids
+    ]
     if not answered:
         findings.append("no member has answered a call, so the trails show nothing")
     amended = len(answered & set(addenda))
@@ -75,11 +81,16 @@ def search_last_answers(cluster: Cluster, calls: Iterable[dict[str, Any]]) -> li
 
     The export already covers all records, but a search reads the trail in the opposite direction.
     """
-    outliving = sorted((call for call in calls if call["request"] and must_outlive(call, cluster.recorded_until)), key=lambda call: call["returned"])
+    outliving = sorted(
+        (call for call in calls if call["request"] and must_outlive(call, cluster.recorded_until)),
+        key=lambda call: call["returned"],
+    )
     last = {call["node"]: call["request"] for call in outliving}
     return [
         f"audit search does not find {request}, which node {node} answered"
-        for node, request in last.items() if not cluster.ask(partial(cluster.program.search_request, request=request))]
+        for node, request in last.items()
+        if not cluster.ask(partial(cluster.program.search_request, request=request))
+    ]
 
 
 def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:

@@ -2,6 +2,7 @@
 
 A single writer takes each secret through numbered steps in sequence, so step numbers follow the order of the log.
 """
+
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
@@ -50,18 +51,35 @@ def violations(heard: WatchLog, secrets: Mapping[str, WriteLog]) -> dict[str, li
     # A client that reads again discovers earlier writes by itself.
     since = max(heard.read_again, default=0)
     missed = [
-        f"{name} step {secret.final}" for name, secret in secrets.items()
-        if not heard.is_revoked and last.get(name) != secret.final and secret.called.get(secret.final or 0, since) >= since]
-    return {"missed the last change": missed, "went backwards": backwards, "heard of a change after its right was revoked": forbidden}
+        f"{name} step {secret.final}"
+        for name, secret in secrets.items()
+        if not heard.is_revoked
+        and last.get(name) != secret.final
+        and secret.called.get(secret.final or 0, since) >= since
+    ]
+    return {
+        "missed the last change": missed,
+        "went backwards": backwards,
+        "heard of a change after its right was revoked": forbidden,
+    }
 
 
 def compare(watchers: Sequence[WatchLog], secrets: Mapping[str, WriteLog]) -> tuple[list[str], str]:
     """Returns the findings and a summary of what was checked."""
     findings = [
         f"the watcher '{heard.name}' {what}: {len(cases):,} times, such as {', '.join(cases[:SHOWN_MAX])}"
-        for heard in watchers for what, cases in violations(heard, secrets).items() if cases]
-    findings += [f"the watcher '{heard.name}' heard of no change, so it shows nothing" for heard in watchers if not heard.changes]
+        for heard in watchers
+        for what, cases in violations(heard, secrets).items()
+        if cases
+    ]
+    findings += [
+        f"the watcher '{heard.name}' heard of no change, so it shows nothing" for heard in watchers if not heard.changes
+    ]
     changes = sum(len(heard.changes) for heard in watchers)
     again = sum(len(heard.read_again) for heard in watchers)
     revocations = sum(secret.first_hidden is not None for secret in secrets.values())
-    return findings, f"{changes:,} changes of {len(secrets):,} secrets, with {revocations:,} revocations; told to read again {again:,} times"
+    return (
+        findings,
+        f"{changes:,} changes of {len(secrets):,} secrets, with {revocations:,} "
+        f"revocations; told to read again {again:,} times",
+    )

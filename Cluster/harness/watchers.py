@@ -1,4 +1,5 @@
 """Watchers that send each call, with their cursor, to a random node, and the writer of the secrets that they watch."""
+
 from __future__ import annotations
 
 import itertools
@@ -43,7 +44,9 @@ def policy(effect: str, resource: str, **more: Any) -> str:
 class Watcher:
     """A client of WatchSecrets. Not thread-safe."""
 
-    def __init__(self, heard: WatchLog, clients_file: Path, key: Credentials, rng: random.Random, pause_seconds: float = 0) -> None:
+    def __init__(
+        self, heard: WatchLog, clients_file: Path, key: Credentials, rng: random.Random, pause_seconds: float = 0
+    ) -> None:
         """`pause_seconds` is the delay between calls, which lets changes accumulate after the cursor."""
         self.heard = heard
         self._clients_file = clients_file
@@ -51,15 +54,19 @@ class Watcher:
         self._rng = rng
         self._pause_seconds = pause_seconds
         self._cursor: dict[str, str] = {}
-        self._session = URLLib3Session(verify=json.loads(clients_file.read_text())["ca_file"], timeout=(CONNECT_SECONDS, ANSWER_SECONDS))
+        self._session = URLLib3Session(
+            verify=json.loads(clients_file.read_text())["ca_file"], timeout=(CONNECT_SECONDS, ANSWER_SECONDS)
+        )
 
     def call(self, wait_seconds: int) -> dict[str, Any] | None:
         """Calls a random node. Returns its answer, or None if the call failed."""
         settings = json.loads(self._clients_file.read_text())
         request = AWSRequest(
-            "POST", self._rng.choice(sorted(settings["endpoints"].values())),
+            "POST",
+            self._rng.choice(sorted(settings["endpoints"].values())),
             {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": "Conclave.WatchSecrets"},
-            json.dumps({"Prefixes": [PREFIX], "WaitSeconds": wait_seconds, **self._cursor}))
+            json.dumps({"Prefixes": [PREFIX], "WaitSeconds": wait_seconds, **self._cursor}),
+        )
         SigV4Auth(self._key, "conclave", settings["region"]).add_auth(request)
         try:
             response = self._session.send(request.prepare())
@@ -70,7 +77,10 @@ class Watcher:
             return None
         if answer.get("ReadAgain") and self._cursor:
             self.heard.read_again.append(time.monotonic_ns())
-        self.heard.changes += [(change["Name"], DELETED if change.get("Deleted") else number(change["VersionId"])) for change in answer["Changes"]]
+        self.heard.changes += [
+            (change["Name"], DELETED if change.get("Deleted") else number(change["VersionId"]))
+            for change in answer["Changes"]
+        ]
         self._cursor = {"Cursor": answer["Cursor"]}
         return answer
 
@@ -103,6 +113,7 @@ class Writer:
 
     def _ask(self, service: Endpoints, operation: str, **parameters: Any) -> Answer:
         """Retries until the call succeeds or is refused. The cluster must be healthy."""
+
         def answers() -> list[Answer]:
             answer = self._call(service, operation, **parameters)
             return [answer] if answer.kind in ("ok", "refused") else []
@@ -125,7 +136,14 @@ class Writer:
         self._insist(self._manager, operation, **parameters)
 
     def _put(self, name: str, step: int) -> None:
-        self._write(name, step, "put_secret_value", SecretId=name, SecretString=f"{VALUE_PREFIX}{step}", ClientRequestToken=token(step))
+        self._write(
+            name,
+            step,
+            "put_secret_value",
+            SecretId=name,
+            SecretString=f"{VALUE_PREFIX}{step}",
+            ClientRequestToken=token(step),
+        )
 
     def _allow(self, name: str) -> None:
         """Allows the user to read this secret and no other."""
@@ -144,7 +162,12 @@ class Writer:
         if is_grant_settled and self._rng.random() < 0.5:
             self._allow("nothing")
         else:
-            self._insist(self._manager, "put_resource_policy", SecretId=name, ResourcePolicy=policy("Deny", "*", Principal={"AWS": self._user}))
+            self._insist(
+                self._manager,
+                "put_resource_policy",
+                SecretId=name,
+                ResourcePolicy=policy("Deny", "*", Principal={"AWS": self._user}),
+            )
         self.secrets[name].first_hidden = first_hidden
         self._put(name, first_hidden)
         ending = self._rng.choice([None, {"RecoveryWindowInDays": 7}, {"ForceDeleteWithoutRecovery": True}])
@@ -166,13 +189,23 @@ class Writer:
             elif "DeletedDate" in answer.response:
                 secret.final = DELETED
             else:
-                secret.final = next(number(version) for version, labels in answer.response["VersionIdsToStages"].items() if "AWSCURRENT" in labels)
+                secret.final = next(
+                    number(version)
+                    for version, labels in answer.response["VersionIdsToStages"].items()
+                    if "AWSCURRENT" in labels
+                )
 
 
 class WatchWorkload:
     """Runs the writer and its watchers, from the healthy cluster before the faults to the healed one after them."""
 
-    def __init__(self, clients_file: Path, seed: str, stop: threading.Event, start_thread: Callable[[Callable[[], None]], threading.Thread]) -> None:
+    def __init__(
+        self,
+        clients_file: Path,
+        seed: str,
+        stop: threading.Event,
+        start_thread: Callable[[Callable[[], None]], threading.Thread],
+    ) -> None:
         """Setting `stop` ends the writer."""
         settings = json.loads(clients_file.read_text())
         root = Credentials(settings["access_key_id"], settings["secret_access_key"])
@@ -180,11 +213,19 @@ class WatchWorkload:
         self._watchers = [
             Watcher(WatchLog("prompt"), clients_file, root, random.Random(f"{seed} prompt")),
             Watcher(WatchLog("slow"), clients_file, root, random.Random(f"{seed} slow"), pause_seconds=3),
-            Watcher(WatchLog("revoked", is_revoked=True), clients_file, self._writer.user_key, random.Random(f"{seed} revoked")),
+            Watcher(
+                WatchLog("revoked", is_revoked=True),
+                clients_file,
+                self._writer.user_key,
+                random.Random(f"{seed} revoked"),
+            ),
         ]
         self._end = threading.Event()
         self._catch_up()
-        self._threads = [start_thread(self._writer.run), *(start_thread(partial(watcher.follow, self._end)) for watcher in self._watchers)]
+        self._threads = [
+            start_thread(self._writer.run),
+            *(start_thread(partial(watcher.follow, self._end)) for watcher in self._watchers),
+        ]
 
     def _catch_up(self) -> None:
         for watcher in self._watchers:

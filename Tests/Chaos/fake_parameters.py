@@ -1,4 +1,5 @@
 """Parameter Store operations for the fake server. A parameter is stored as the list of its values."""
+
 from __future__ import annotations
 
 import sqlite3

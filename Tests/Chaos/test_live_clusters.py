@@ -1,4 +1,5 @@
 """Runs real clusters under faults with ./Cluster/chaos. Every guarantee must hold."""
+
 from __future__ import annotations
 
 import os

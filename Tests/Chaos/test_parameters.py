@@ -1,4 +1,5 @@
 """The chaos run detects a fake server that creates two versions for some parameter writes."""
+
 from __future__ import annotations
 
 from pathlib import Path
@@ -13,4 +14,6 @@ from support.marks import LONG
 @pytest.mark.about("parameterstore")
 def test_version_gap_is_detected(tmp_path: Path) -> None:
     done = chaos(tmp_path, "--seconds", "3", "--nemeses", "transfer", "--loopback", lie="gap")
-    assert done.returncode == 1 and "VIOLATION parameter" in done.stdout and "a write has made two" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 1 and "VIOLATION parameter" in done.stdout and "a write has made two" in done.stdout, (
+        done.stdout + done.stderr
+    )

@@ -1,4 +1,5 @@
 """Tests the replica checker: valid two-region histories pass, and each kind of violation is detected."""
+
 from __future__ import annotations
 
 from typing import Any
@@ -19,12 +20,28 @@ class History:
     def __init__(self) -> None:
         self.lines: list[dict[str, Any]] = []
 
-    def tell(self, op: str, side: str | None = None, *, at: float | None = None, outcome: str = "ok", **more: Any) -> History:
+    def tell(
+        self, op: str, side: str | None = None, *, at: float | None = None, outcome: str = "ok", **more: Any
+    ) -> History:
         call = int((len(self.lines) if at is None else at) * SECOND)
-        line = {"key": "a", "model": "replica", "op": op, "outcome": outcome, "call": call, "return": call + SECOND // 10, "node": 1}
+        line = {
+            "key": "a",
+            "model": "replica",
+            "op": op,
+            "outcome": outcome,
+            "call": call,
+            "return": call + SECOND // 10,
+            "node": 1,
+        }
         value = more.pop("value", None)
-        args = {name: known for name, known in (("in", side), ("value", value if op == "put" else None)) if known is not None}
-        self.lines.append({**line, **({"args": args} if args else {}), "result": {"value": value} if op == "get" else more})
+        args = {
+            name: known
+            for name, known in (("in", side), ("value", value if op == "put" else None))
+            if known is not None
+        }
+        self.lines.append(
+            {**line, **({"args": args} if args else {}), "result": {"value": value} if op == "get" else more}
+        )
         return self
 
     def write(self, value: int, side: str = "primary", **more: Any) -> History:
@@ -76,22 +93,41 @@ def test_unacknowledged_promotion_may_have_taken_effect() -> None:
     ("story", "shown"),
     [
         (replicated().read(9).end([1, 2, 3], [1, 3], 9), "showed version 9, which its primary did not have"),
-        (replicated().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4), "showed version 4, which its primary did not have"),
-        (replicated().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4), "showed version 4, which its primary did not have"),
+        (
+            replicated().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4),
+            "showed version 4, which its primary did not have",
+        ),
+        (
+            replicated().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4),
+            "showed version 4, which its primary did not have",
+        ),
         (replicated().read(2).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 2"),
         (replicated().read(0).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 0"),
         (replicated().write(4).end([1, 2, 3, 4], [1, 3], 3), "never came to version 4"),
         (promoted().read(5).end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7), "went back from its own version 7 to 5"),
         (promoted().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 6), "went back from its own version 7 to 6"),
         (promoted().end([1, 2, 3, 4, 6], [1, 3, 7], 7), "lost versions [5], whose writes its region had answered"),
-        (replicated().tell("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4), "followed its former primary after its promotion"),
-    ])
+        (
+            replicated().tell("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4),
+            "followed its former primary after its promotion",
+        ),
+    ],
+)
 def test_each_violation_is_detected(story: History, shown: str) -> None:
     assert shown in story.broken()
 
 
 def test_replication_lag_is_reported() -> None:
-    story = History().write(1, at=10).read(1, at=12).write(2, at=49).write(3, at=51).read(3, at=53).write(4, at=54).read(4, at=55)
+    story = (
+        History()
+        .write(1, at=10)
+        .read(1, at=12)
+        .write(2, at=49)
+        .write(3, at=51)
+        .read(3, at=53)
+        .write(4, at=54)
+        .read(4, at=55)
+    )
     _, lag = check(story.end([1, 2, 3, 4], [4], 4).lines, HEALED, STOPPED)
     assert (lag.under_faults, lag.in_calm) == ([2, 4], [1])
     assert lag.convergence == pytest.approx(3.1)
@@ -104,7 +140,13 @@ def test_slow_convergence_after_the_last_fault_is_a_violation() -> None:
 
 @pytest.mark.parametrize(
     ("lost_at", "primary", "shown"),
-    [(1.5, [1], ""), (1.5, [1, 2], "differs from its former primary"), (2.5, [1], "never came to version 2"), (9, [1], "refused a write")])
+    [
+        (1.5, [1], ""),
+        (1.5, [1, 2], "differs from its former primary"),
+        (2.5, [1], "never came to version 2"),
+        (9, [1], "refused a write"),
+    ],
+)
 def test_takeover_may_lose_only_writes_made_after_it_began(lost_at: float, primary: list[int], shown: str) -> None:
     story = History().write(1).read(1).write(2).write(3, outcome="fail").end(primary, [1], 1)
     story.lines[0]["args"]["region"] = "here"

@@ -1,4 +1,5 @@
 """Tests the audit trail checker: complete trails pass, and missing or duplicate records are reported."""
+
 from __future__ import annotations
 
 from typing import Any
@@ -28,7 +29,10 @@ LATE = record("late", "cut short", addendum={})
 
 def test_complete_trails_pass() -> None:
     findings, summary = compare(CALLS, [WRITE, READ, LATE, record("write", "answered", addendum={})], MEMBERS, {})
-    assert (findings, summary) == ([], "2 answers (1 with an addendum, 0 of nodes that are gone) and 2 versions looked for")
+    assert (findings, summary) == (
+        [],
+        "2 answers (1 with an addendum, 0 of nodes that are gone) and 2 versions looked for",
+    )
 
 
 @pytest.mark.parametrize(
@@ -39,8 +43,12 @@ def test_complete_trails_pass() -> None:
         ([WRITE, READ, READ, LATE], "calls with too many records: 1, such as read"),
         ([WRITE, READ, LATE, LATE], "calls with too many records: 1, such as late"),
         ([WRITE, READ], "versions without a record of their write: 1, such as cut short"),
-        ([WRITE, READ, record("late", "cut short", errorCode="Refused")], "versions without a record of their write: 1, such as cut short"),
-    ])
+        (
+            [WRITE, READ, record("late", "cut short", errorCode="Refused")],
+            "versions without a record of their write: 1, such as cut short",
+        ),
+    ],
+)
 def test_missing_and_duplicate_records_are_reported(records: list[dict[str, Any]], finding: str) -> None:
     assert compare(CALLS, records, MEMBERS, {})[0] == [finding]
 
@@ -52,6 +60,8 @@ def test_run_without_answers_fails() -> None:
 def test_answer_of_a_removed_node_needs_a_record_if_there_was_time_to_copy_it() -> None:
     assert compare(CALLS, [WRITE, READ, LATE], MEMBERS, {3: 100})[0] == []
     assert compare(CALLS, [WRITE, READ, LATE], MEMBERS, {3: 101})[0] == [
-        "answers without a record: 1, such as gone", "versions without a record of their write: 1, such as of a removed node"]
+        "answers without a record: 1, such as gone",
+        "versions without a record of their write: 1, such as of a removed node",
+    ]
     findings, summary = compare(CALLS, [WRITE, READ, LATE, record("gone", "of a removed node")], MEMBERS, {3: 101})
     assert findings == [] and "1 of nodes that are gone" in summary

@@ -1,4 +1,5 @@
 """Tests the watch checker: the notifications of a correct cluster pass, and each kind of violation is reported."""
+
 from __future__ import annotations
 
 import pytest
@@ -21,14 +22,30 @@ def test_skipped_and_repeated_changes_pass() -> None:
 @pytest.mark.parametrize(
     ("heard", "finding"),
     [
-        (WatchLog("w", changes=[("kept", 2), ("gone", DELETED)]), "missed the last change: 1 times, such as kept step 3"),
-        (WatchLog("w", changes=[("kept", 3), ("gone", 2)]), f"missed the last change: 1 times, such as gone step {DELETED}"),
-        (WatchLog("w", changes=[("kept", 3)], read_again=[15]), f"missed the last change: 1 times, such as gone step {DELETED}"),
+        (
+            WatchLog("w", changes=[("kept", 2), ("gone", DELETED)]),
+            "missed the last change: 1 times, such as kept step 3",
+        ),
+        (
+            WatchLog("w", changes=[("kept", 3), ("gone", 2)]),
+            f"missed the last change: 1 times, such as gone step {DELETED}",
+        ),
+        (
+            WatchLog("w", changes=[("kept", 3)], read_again=[15]),
+            f"missed the last change: 1 times, such as gone step {DELETED}",
+        ),
         (WatchLog("w", changes=[("kept", 2), *ALL]), "went backwards: 1 times, such as kept step 1 after 2"),
-        (WatchLog("w", True, [("kept", 3)]), "heard of a change after its right was revoked: 1 times, such as kept step 3"),
-        (WatchLog("w", True, [("gone", DELETED)]), f"heard of a change after its right was revoked: 1 times, such as gone step {DELETED}"),
+        (
+            WatchLog("w", True, [("kept", 3)]),
+            "heard of a change after its right was revoked: 1 times, such as kept step 3",
+        ),
+        (
+            WatchLog("w", True, [("gone", DELETED)]),
+            f"heard of a change after its right was revoked: 1 times, such as gone step {DELETED}",
+        ),
         (WatchLog("w", True), "heard of no change, so it shows nothing"),
-    ])
+    ],
+)
 def test_each_violation_is_reported(heard: WatchLog, finding: str) -> None:
     assert compare([heard], SECRETS)[0] == [f"the watcher 'w' {finding}"]
 

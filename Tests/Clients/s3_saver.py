@@ -1,4 +1,5 @@
 """A node that saves its snapshots to S3 through a proxy, at which a test controls the store's responses."""
+
 from __future__ import annotations
 
 import json
@@ -74,7 +75,11 @@ class Saver:
 
     def names(self) -> list[str]:
         """Returns the names of the node's snapshots in the store, oldest first."""
-        return [key.removeprefix(f"{PREFIX}/") for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-") if key.endswith("Z.snapshot")]
+        return [
+            key.removeprefix(f"{PREFIX}/")
+            for key in self.store.keys(self.bucket, f"{PREFIX}/conclave-")
+            if key.endswith("Z.snapshot")
+        ]
 
     def listed(self) -> list[str]:
         return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.gate.flags)["snapshots"])]

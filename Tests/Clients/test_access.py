@@ -1,4 +1,5 @@
 """Tests access to secrets through boto3, as granted by user, group and resource policies."""
+
 from __future__ import annotations
 
 import json
@@ -15,7 +16,9 @@ from support.refusals import NOT_FOUND, refusal
 pytestmark = pytest.mark.about("iam")
 
 ANY_SECRET = f"arn:aws:secretsmanager:*:{ACCOUNT}:secret:"
-DEFAULT_KEY = "You can't access a secret from a different AWS account if you encrypt the secret with the default KMS service key."
+DEFAULT_KEY = (
+    "You can't access a secret from a different AWS account if you encrypt the secret with the default KMS service key."
+)
 
 
 def statement(actions: Any, resource: str = "*", effect: str = "Allow", **more: Any) -> dict:
@@ -98,7 +101,9 @@ def test_policy_changes_take_effect_immediately(secret, name, value, iam, login,
 
 
 def test_permissions_boundary_limits_group_policies(secret, name, value, iam, login, user):
-    boundary = iam.create_policy(PolicyName=f"{user}-boundary", PolicyDocument=document(statement("Get*")))["Policy"]["Arn"]
+    boundary = iam.create_policy(PolicyName=f"{user}-boundary", PolicyDocument=document(statement("Get*")))["Policy"][
+        "Arn"
+    ]
     client = login(user, PermissionsBoundary=boundary)
     iam.create_group(GroupName=user)
     iam.put_group_policy(GroupName=user, PolicyName="all", PolicyDocument=document(statement("*")))
@@ -183,7 +188,11 @@ def test_resource_policy_deny_blocks_everyone_until_it_is_deleted(sm, secret, na
     with refusal("AccessDeniedException", containing=[f"arn:aws:iam::{ACCOUNT}:root", why]):
         sm.get_secret_value(SecretId=name)
     client.delete_resource_policy(SecretId=name)
-    assert client.get_secret_value(SecretId=name)["SecretString"] == sm.get_secret_value(SecretId=name)["SecretString"] == value
+    assert (
+        client.get_secret_value(SecretId=name)["SecretString"]
+        == sm.get_secret_value(SecretId=name)["SecretString"]
+        == value
+    )
 
 
 def test_lockout_policy_fails_validation(sm, secret, name, login, user):
@@ -203,12 +212,19 @@ def test_resource_policy_grants_cross_account_access(node, sm, value):
     shared = new_name()
     arns = [
         sm.create_secret(Name=default, SecretString=value)["ARN"],
-        sm.create_secret(Name=shared, SecretString=value, KmsKeyId=make_key(node, let(account["account"], "kms:*")))["ARN"],
+        sm.create_secret(Name=shared, SecretString=value, KmsKeyId=make_key(node, let(account["account"], "kms:*")))[
+            "ARN"
+        ],
     ]
     for arn in arns:
-        with refusal("AccessDeniedException", containing=["because no resource-based policy allows the secretsmanager:DescribeSecret action"]):
+        with refusal(
+            "AccessDeniedException",
+            containing=["because no resource-based policy allows the secretsmanager:DescribeSecret action"],
+        ):
             other.describe_secret(SecretId=arn)
-        sm.put_resource_policy(SecretId=arn, ResourcePolicy=document(statement("*", Principal={"AWS": account["account"]})))
+        sm.put_resource_policy(
+            SecretId=arn, ResourcePolicy=document(statement("*", Principal={"AWS": account["account"]}))
+        )
         assert other.describe_secret(SecretId=arn)["ARN"] == arn
     with refusal("InvalidRequestException", DEFAULT_KEY):
         other.get_secret_value(SecretId=arns[0])

@@ -1,4 +1,5 @@
 """Tests that `LastAccessedDate` is consistent across the nodes of a cluster."""
+
 from __future__ import annotations
 
 import pytest

@@ -1,4 +1,5 @@
 """Tests replicas in another account of the same region (behaviour section 10)."""
+
 from __future__ import annotations
 
 import functools
@@ -24,8 +25,15 @@ NO_KMS = "Access to KMS is not allowed"
 
 
 def policy(*statements: tuple[str, str], **more: Any) -> str:
-    return json.dumps({"Version": "2012-10-17", "Statement": [
-        {"Effect": "Allow", "Action": action, "Resource": "*", "Principal": {"AWS": account}, **more} for account, action in statements]})
+    return json.dumps(
+        {
+            "Version": "2012-10-17",
+            "Statement": [
+                {"Effect": "Allow", "Action": action, "Resource": "*", "Principal": {"AWS": account}, **more}
+                for account, action in statements
+            ],
+        }
+    )
 
 
 OWNER_ONLY = policy((OTHER, "kms:*"))
@@ -42,14 +50,23 @@ class Pair:
         self.our_key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
         self.key = self.other("kms").create_key(Policy=SHARED)["KeyMetadata"]["Arn"]
         self.primary = self.ours.create_secret(
-            Name=new_name(), SecretString="first", KmsKeyId=self.our_key, Description="d", Tags=[{"Key": "ours", "Value": ""}])["ARN"]
+            Name=new_name(),
+            SecretString="first",
+            KmsKeyId=self.our_key,
+            Description="d",
+            Tags=[{"Key": "ours", "Value": ""}],
+        )["ARN"]
         self.replica = self.new_replica()
 
     def new_replica(self, **members: Any) -> str:
-        return self.theirs.create_secret(**{"Name": new_name(), "KmsKeyId": self.key, "CrossAccountPrimaryARN": self.primary, **members})["ARN"]
+        return self.theirs.create_secret(
+            **{"Name": new_name(), "KmsKeyId": self.key, "CrossAccountPrimaryARN": self.primary, **members}
+        )["ARN"]
 
     def associate(self, client: Any = None, **members: Any) -> dict:
-        return (client or self.ours).associate_cross_account_replica(**{"SecretId": self.primary, "CrossAccountReplicaARN": self.replica, **members})
+        return (client or self.ours).associate_cross_account_replica(
+            **{"SecretId": self.primary, "CrossAccountReplicaARN": self.replica, **members}
+        )
 
     def replica_rows(self) -> Any:
         return self.ours.describe_secret(SecretId=self.primary).get("CrossAccountReplicas")
@@ -92,12 +109,19 @@ def user_without(pair: Pair, iam: Any, action: str, *more: dict) -> Any:
     name = new_name("user-")
     statement = {"Effect": "Allow", "NotAction": action, "Resource": "*"}
     iam.create_user(UserName=name)
-    iam.put_user_policy(UserName=name, PolicyName="rest", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement, *more]}))
+    iam.put_user_policy(
+        UserName=name,
+        PolicyName="rest",
+        PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement, *more]}),
+    )
     return as_somebody(pair.node, iam.create_access_key(UserName=name)["AccessKey"])
 
 
 def test_replica_lifecycle_from_association_to_promotion(pair):
-    assert pair.primary_link() == {"PrimarySecretARN": pair.primary, "ReplicationStatus": "Pending"} and pair.replica_rows() is None
+    assert (
+        pair.primary_link() == {"PrimarySecretARN": pair.primary, "ReplicationStatus": "Pending"}
+        and pair.replica_rows() is None
+    )
     [managed] = pair.theirs.list_resource_policies(SecretId=pair.replica)["ResourcePolicies"]
     assert ACCOUNT in pair.theirs.get_resource_policy(SecretId=pair.replica, **managed)["ResourcePolicy"]
     for _ in range(2):
@@ -108,8 +132,14 @@ def test_replica_lifecycle_from_association_to_promotion(pair):
     assert (pair.value(), pair.value("AWSPREVIOUS")) == ("second", "first")
     here = pair.ours.describe_secret(SecretId=pair.primary)
     there = pair.theirs.describe_secret(SecretId=pair.replica)
-    assert (there["Description"], there["VersionIdsToStages"], there["Tags"]) == ("d", here["VersionIdsToStages"], [{"Key": "theirs", "Value": ""}])
-    assert [(row["ReplicaSecretARN"], row["ReplicationStatus"]) for row in pair.replica_rows()] == [(pair.replica, "InSync")]
+    assert (there["Description"], there["VersionIdsToStages"], there["Tags"]) == (
+        "d",
+        here["VersionIdsToStages"],
+        [{"Key": "theirs", "Value": ""}],
+    )
+    assert [(row["ReplicaSecretARN"], row["ReplicationStatus"]) for row in pair.replica_rows()] == [
+        (pair.replica, "InSync")
+    ]
     with refusal("InvalidRequestException", containing=["DisassociateCrossAccountReplica"]):
         pair.ours.delete_secret(SecretId=pair.primary)
 
@@ -117,7 +147,11 @@ def test_replica_lifecycle_from_association_to_promotion(pair):
     assert pair.primary_link()["ReplicationStatus"] == "Detached" and pair.replica_rows() is None
     pair.put("third")
     pair.ours.delete_secret(SecretId=pair.primary, ForceDeleteWithoutRecovery=True)
-    for change, members in (("put_secret_value", {"SecretString": "x"}), ("update_secret", {"Description": "x"}), ("delete_secret", {})):
+    for change, members in (
+        ("put_secret_value", {"SecretString": "x"}),
+        ("update_secret", {"Description": "x"}),
+        ("delete_secret", {}),
+    ):
         with refusal("InvalidRequestException", containing=["StopReplicationToReplica"]):
             getattr(pair.theirs, change)(SecretId=pair.replica, **members)
     pair.theirs.stop_replication_to_replica(SecretId=pair.replica)
@@ -153,15 +187,26 @@ def test_large_values_replicate_after_the_node_is_killed(pair):
 def test_invalid_replica_parameters_are_rejected(pair):
     primaries = [pair.replica, pair.primary.replace(REGION, "eu-west-1"), "a-name-and-no-arn-at-all"]
     for members in (
-        {"SecretString": "x"}, {"SecretBinary": b"x"}, {"Description": "x"}, {"Type": "x"}, {"AddReplicaRegions": [{"Region": "eu-west-1"}]},
-        {"KmsKeyId": ""}, {"KmsKeyId": "alias/aws/secretsmanager"}, *({"CrossAccountPrimaryARN": arn} for arn in primaries),
+        {"SecretString": "x"},
+        {"SecretBinary": b"x"},
+        {"Description": "x"},
+        {"Type": "x"},
+        {"AddReplicaRegions": [{"Region": "eu-west-1"}]},
+        {"KmsKeyId": ""},
+        {"KmsKeyId": "alias/aws/secretsmanager"},
+        *({"CrossAccountPrimaryARN": arn} for arn in primaries),
     ):
         with refusal("InvalidParameterException"):
             pair.new_replica(**members)
 
 
 def test_each_required_permission_is_enforced(pair):
-    for action in ("secretsmanager:GetSecretValue", "secretsmanager:AcceptCrossAccountReplication", "kms:Decrypt", "kms:Encrypt"):
+    for action in (
+        "secretsmanager:GetSecretValue",
+        "secretsmanager:AcceptCrossAccountReplication",
+        "kms:Decrypt",
+        "kms:Encrypt",
+    ):
         with refusal("AccessDeniedException", containing=[NO_KMS if action.startswith("kms") else action]):
             pair.associate(user_without(pair, pair.node.client(service="iam"), action))
     restricted = user_without(pair, pair.other("iam"), "secretsmanager:*ResourcePolicy")
@@ -175,7 +220,9 @@ def test_each_required_permission_is_enforced(pair):
     pair.other("kms").put_key_policy(KeyId=pair.key, Policy=OWNER_ONLY)
     with refusal("AccessDeniedException", NO_KMS):
         pair.associate()
-    pair.theirs.put_resource_policy(SecretId=pair.replica, ResourcePolicy=policy((ACCOUNT, "secretsmanager:*"), Effect="Deny"))
+    pair.theirs.put_resource_policy(
+        SecretId=pair.replica, ResourcePolicy=policy((ACCOUNT, "secretsmanager:*"), Effect="Deny")
+    )
     with refusal("AccessDeniedException", containing=["explicit deny"]):
         pair.associate()
     assert pair.primary_link()["ReplicationStatus"] == "Pending" and pair.replica_rows() is None
@@ -201,15 +248,24 @@ def test_disabled_key_blocks_replication_until_it_is_enabled(pair):
 def test_replication_role_is_authorized_for_every_copy(pair):
     iam = pair.node.client(service="iam")
     name = new_name("role-")
-    role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
+    role = iam.create_role(
+        RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
+    )["Role"]["Arn"]
     iam.put_role_policy(RoleName=name, PolicyName="keys", PolicyDocument=document("kms:*", Resource="*"))
     with refusal("InvalidParameterException", containing=["can't assume"]):
         pair.associate(ReplicationRoleARN=role)
-    iam.update_assume_role_policy(RoleName=name, PolicyDocument=document("sts:AssumeRole", Principal={"Service": "secretsmanager.amazonaws.com"}))
+    iam.update_assume_role_policy(
+        RoleName=name, PolicyDocument=document("sts:AssumeRole", Principal={"Service": "secretsmanager.amazonaws.com"})
+    )
 
     def passing_to(service: str) -> Any:
         only = {"StringEquals": {"iam:PassedToService": f"{service}.amazonaws.com"}}
-        return user_without(pair, iam, "iam:PassRole", {"Effect": "Allow", "Action": "iam:PassRole", "Resource": role, "Condition": only})
+        return user_without(
+            pair,
+            iam,
+            "iam:PassRole",
+            {"Effect": "Allow", "Action": "iam:PassRole", "Resource": role, "Condition": only},
+        )
 
     with refusal("AccessDeniedException", containing=["iam:PassRole"]):
         pair.associate(passing_to("lambda"), ReplicationRoleARN=role)
@@ -228,13 +284,19 @@ def test_replication_role_is_authorized_for_every_copy(pair):
 
 def test_replication_is_audited_in_both_accounts(pair):
     def events(trail: Any, arn: str) -> dict[str, str]:
-        found = trail.get_paginator("lookup_events").paginate(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": arn}])
+        found = trail.get_paginator("lookup_events").paginate(
+            LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": arn}]
+        )
         return {event["EventName"]: event["CloudTrailEvent"] for event in found.build_full_result()["Events"]}
 
     pair.associate()
     ours = pair.node.client(service="cloudtrail")
     theirs = pair.other("cloudtrail")
-    wait_for(lambda: {"AcceptCrossAccountReplication", "ReplicationReceived"} <= set(events(theirs, pair.replica)), 30, "the records")
+    wait_for(
+        lambda: {"AcceptCrossAccountReplication", "ReplicationReceived"} <= set(events(theirs, pair.replica)),
+        30,
+        "the records",
+    )
     for name in ("AssociateCrossAccountReplica", "ReplicationSent"):
         assert pair.replica in events(ours, pair.primary)[name]
 

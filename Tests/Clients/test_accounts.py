@@ -1,4 +1,5 @@
 """Tests `conclave account`: creating, disabling and enabling accounts, and replacing lost root keys."""
+
 from __future__ import annotations
 
 import json
@@ -27,7 +28,9 @@ def client(node: Node, key: dict, service: str = "secretsmanager") -> Any:
     credentials = {"aws_access_key_id": key["access_key_id"], "aws_secret_access_key": key["secret_access_key"]}
     if service == "secretsmanager":
         return node.client(**credentials)
-    return boto3.client(service, region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, **credentials)
+    return boto3.client(
+        service, region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, **credentials
+    )
 
 
 def error_code(call: Callable[[], Any]) -> str:
@@ -119,7 +122,9 @@ def test_every_node_refuses_a_disabled_account_immediately(tmp_path):
             for one in others:
                 assert client(one, key).list_secrets()["SecretList"] == []
             account_cli(others[0], "disable", key["account"])
-            assert {error_code(client(one, key).list_secrets) for one in cluster.nodes} == {"UnrecognizedClientException"}
+            assert {error_code(client(one, key).list_secrets) for one in cluster.nodes} == {
+                "UnrecognizedClientException"
+            }
 
         # Disabling an account does not wait for a dead node.
         key = account_cli(first, "create")
@@ -135,12 +140,18 @@ def test_every_node_refuses_a_disabled_account_immediately(tmp_path):
     [
         (["create", "12"], "'12' is not the number of an account: give 12 digits"),
         (["create", "000000000000"], "give 12 digits that are not all 0"),
-        (["create", "123456789012"], "there is an account 123456789012 already; 'conclave account root-key 123456789012'"),
+        (
+            ["create", "123456789012"],
+            "there is an account 123456789012 already; 'conclave account root-key 123456789012'",
+        ),
         (["create", "--name", "Team 1"], "'Team 1' is not a name for an account: give 3 to 63 lower-case letters"),
         (["disable", "999999999999"], "there is no account 999999999999; 'conclave account list' shows"),
         (["enable", "one"], "'one' is not the number of an account"),
         (["root-key", "999999999999"], "there is no account 999999999999"),
-        (["root-key", "123456789012", "--disable", "AKIAIOSFODNN7EXAMPLE"], "'AKIAIOSFODNN7EXAMPLE' is not a root key of the account 123456789012"),
+        (
+            ["root-key", "123456789012", "--disable", "AKIAIOSFODNN7EXAMPLE"],
+            "'AKIAIOSFODNN7EXAMPLE' is not a root key of the account 123456789012",
+        ),
     ],
 )
 def test_invalid_arguments_get_actionable_errors(node, arguments, sentence):
@@ -175,7 +186,9 @@ def test_cross_account_trust_does_not_pass_to_a_recreated_user(node):
         policy = {**base, "Statement": {**base["Statement"], "Resource": "*"}}
         their_iam.put_user_policy(UserName="eve", PolicyName="take", PolicyDocument=json.dumps(policy))
         key = their_iam.create_access_key(UserName="eve")["AccessKey"]
-        return arn, client(node, {"access_key_id": key["AccessKeyId"], "secret_access_key": key["SecretAccessKey"]}, "sts")
+        return arn, client(
+            node, {"access_key_id": key["AccessKeyId"], "secret_access_key": key["SecretAccessKey"]}, "sts"
+        )
 
     arn = f"arn:aws:iam::{theirs['account']}:user/eve"
     trust = {**base, "Statement": {**base["Statement"], "Principal": {"AWS": arn}}}
@@ -195,7 +208,9 @@ def test_cross_account_trust_does_not_pass_to_a_recreated_user(node):
     _, next_eve = user()
     assert error_code(lambda: next_eve.assume_role(**assume)) == "AccessDenied"
     # As in AWS, a deleted principal is shown by its unique ID.
-    assert iam.get_role(RoleName="app")["Role"]["AssumeRolePolicyDocument"]["Statement"]["Principal"]["AWS"].startswith("AIDA")
+    assert iam.get_role(RoleName="app")["Role"]["AssumeRolePolicyDocument"]["Statement"]["Principal"]["AWS"].startswith(
+        "AIDA"
+    )
 
 
 def test_command_fails_without_a_running_node(tmp_path):

@@ -1,4 +1,5 @@
 """Tests admission control: one caller's expensive calls neither exhaust a node's memory nor block other callers."""
+
 from __future__ import annotations
 
 import base64
@@ -36,7 +37,9 @@ FLOOD_THREADS_MAX = 12
 
 def request(node: Node, caller: Identity, operation: str, service: str = "conclave", **members: object) -> bytes:
     headers = [("X-Amz-Target", f"{TARGET_PREFIXES[service]}.{operation}")]
-    headers += [("X-Amz-Security-Token", caller.credentials["SessionToken"])] if "SessionToken" in caller.credentials else []
+    headers += (
+        [("X-Amz-Security-Token", caller.credentials["SessionToken"])] if "SessionToken" in caller.credentials else []
+    )
     return node.sign(None, members, by=signer(node, caller.credentials, service), signed=headers).render()
 
 
@@ -49,10 +52,21 @@ def upload_request(node: Node, caller: Identity, byte_count: int) -> bytes:
     """Creates a function, and returns a request that replaces its code."""
     name = new_name("function")
     node.client(service="lambda").create_function(
-        FunctionName=name, Role=make_role(node), Runtime="provided.al2023", Handler="run", Code={"ZipFile": zipped({"bootstrap": b""})})
-    body = json.dumps({"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}).encode()
+        FunctionName=name,
+        Role=make_role(node),
+        Runtime="provided.al2023",
+        Handler="run",
+        Code={"ZipFile": zipped({"bootstrap": b""})},
+    )
+    body = json.dumps(
+        {"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}
+    ).encode()
     path = f"/2015-03-31/functions/{name}/code"
-    return signer(node, caller.credentials, "lambda").sign(None, body, host=node.host, method="PUT", path=path, content_type=None).render()
+    return (
+        signer(node, caller.credentials, "lambda")
+        .sign(None, body, host=node.host, method="PUT", path=path, content_type=None)
+        .render()
+    )
 
 
 def outcome_of(answer: Answer) -> str:
@@ -162,11 +176,25 @@ class Load:
 
 
 def missing_rights(node: Node, caller: Identity, secret: str) -> bytes:
-    return request(node, caller, "ListMissingRights", Questions=[{"Action": "secretsmanager:GetSecretValue", "Resource": secret}] * 100)
+    return request(
+        node,
+        caller,
+        "ListMissingRights",
+        Questions=[{"Action": "secretsmanager:GetSecretValue", "Resource": secret}] * 100,
+    )
 
 
 def backtracking_pattern(node: Node, caller: Identity, _: str) -> bytes:
-    return request(node, caller, "PutParameter", "ssm", Name="/p", Type="String", AllowedPattern=r"(\w+\s?)*", Value="a" * 4_000 + "!")
+    return request(
+        node,
+        caller,
+        "PutParameter",
+        "ssm",
+        Name="/p",
+        Type="String",
+        AllowedPattern=r"(\w+\s?)*",
+        Value="a" * 4_000 + "!",
+    )
 
 
 def watch_repeated_names(node: Node, caller: Identity, _: str) -> bytes:
@@ -175,8 +203,13 @@ def watch_repeated_names(node: Node, caller: Identity, _: str) -> bytes:
 
 def watch_longest_names(node: Node, caller: Identity, _: str) -> bytes:
     return watch_request(
-        node, caller, SecretIds=[f"{number:0512}" for number in range(1_000)], Prefixes=[f"{number:0512}" for number in range(100)],
-        ParameterNames=[f"/{number:0300}" for number in range(1_000)], ParameterPaths=[f"/{number:0900}" for number in range(100)])
+        node,
+        caller,
+        SecretIds=[f"{number:0512}" for number in range(1_000)],
+        Prefixes=[f"{number:0512}" for number in range(100)],
+        ParameterNames=[f"/{number:0300}" for number in range(1_000)],
+        ParameterPaths=[f"/{number:0900}" for number in range(100)],
+    )
 
 
 def audit_search(node: Node, caller: Identity, _: str) -> bytes:
@@ -187,15 +220,21 @@ LOADS = {
     "query": Load(missing_rights, 90),
     "query-many-connections": Load(missing_rights, 1_000),
     "query-pattern": Load(backtracking_pattern, 300, ("ssm:PutParameter",), "InvalidAllowedPatternException"),
-    "revocation": Load(lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255), 1_200, ("conclave:EndSignInSessions",)),
+    "revocation": Load(
+        lambda node, caller, _: request(node, caller, "EndSignInSessions", Person="a" * 255),
+        1_200,
+        ("conclave:EndSignInSessions",),
+    ),
     "watch-repeated-names": Load(watch_repeated_names, 7_000, outcome=None),
     "watch-longest-names": Load(watch_longest_names, 400, outcome=THROTTLED),
     "status": Load(lambda node, caller, _: request(node, caller, "GetStatus"), 1_200, ("conclave:GetStatus",)),
     "scan": Load(audit_search, 400, ("conclave:SearchAuditRecords",)),
     "upload": Load(lambda node, caller, _: upload_request(node, caller, 49 * MIB), 12, ("lambda:UpdateFunctionCode",)),
     "light": Load(
-        lambda node, caller, secret: request(node, caller, "GetSecretValue", "secretsmanager", SecretId=secret), 500,
-        ("secretsmanager:GetSecretValue",)),
+        lambda node, caller, secret: request(node, caller, "GetSecretValue", "secretsmanager", SecretId=secret),
+        500,
+        ("secretsmanager:GetSecretValue",),
+    ),
 }
 
 
@@ -207,6 +246,7 @@ def test_flood_by_one_caller_does_not_block_others(make_node, name):
     bystanders = [Bystander(node), Bystander(node, of=neighbour(node))]
     call = load.make(node, user(node, *load.rights), bystanders[0].secret)
     with flood(node, call, load.connection_count) as outcomes:
+
         def is_under_way() -> bool:
             assert node.is_running, node.log_tail()
             return outcomes[load.outcome] > 0 if load.outcome else watcher_count(node) == load.connection_count
@@ -225,7 +265,9 @@ def test_flood_by_one_caller_does_not_block_others(make_node, name):
 def role_sessions(node: Node, count: int) -> tuple[str, list[Identity]]:
     """Creates a role without permissions. Returns its ARN and `count` sessions with different names."""
     trust = document("sts:AssumeRole", Principal={"AWS": node.account})
-    arn = node.client(service="iam").create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    arn = node.client(service="iam").create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"][
+        "Arn"
+    ]
     sts = as_somebody(node, user(node, "sts:AssumeRole").credentials, "sts")
     sessions = [sts.assume_role(RoleArn=arn, RoleSessionName=f"pod{number}") for number in range(count)]
     return arn, [Identity(node, session["AssumedRoleUser"]["Arn"], session["Credentials"]) for session in sessions]
@@ -256,7 +298,11 @@ def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_no
         assert node.send(watch_request(node, colleague)).code == THROTTLED
         assert watcher_count(node) == 4
 
-    throttled = [record["userIdentity"]["arn"] for record in records(node, "--action", "WatchSecrets") if record.get("errorCode") == THROTTLED]
+    throttled = [
+        record["userIdentity"]["arn"]
+        for record in records(node, "--action", "WatchSecrets")
+        if record.get("errorCode") == THROTTLED
+    ]
     assert throttled == [pods[4].arn, pods[3].arn, pods[2].arn, colleague.arn]
 
 
@@ -272,17 +318,27 @@ def test_sustained_throttling_raises_a_finding_and_every_call_is_counted(make_no
         return shown(node, "caller-throttled")
 
     def count_in_trail() -> int:
-        counted = sum(int(record["additionalEventData"]["count"]) for record in records(node, "--action", "RefusedRequests"))
-        return counted + sum(record.get("errorCode") == THROTTLED for record in records(node, "--action", "WatchSecrets"))
+        counted = sum(
+            int(record["additionalEventData"]["count"]) for record in records(node, "--action", "RefusedRequests")
+        )
+        return counted + sum(
+            record.get("errorCode") == THROTTLED for record in records(node, "--action", "WatchSecrets")
+        )
 
     with ExitStack() as stack:
         begin_watch(node, holder, stack)
         wait_for(lambda: watcher_count(node) == 1, 30, "the call to wait")
         assert throttle_and_read_findings() == []
         (finding,) = wait_for(throttle_and_read_findings, 40, "the finding", every=0.5)
-    assert (finding["subject"], finding["severity"], set(outcomes)) == (role, "warning", {THROTTLED}) and "WatchSecrets" in finding["text"]
+    assert (finding["subject"], finding["severity"], set(outcomes)) == (
+        role,
+        "warning",
+        {THROTTLED},
+    ) and "WatchSecrets" in finding["text"]
     wait_for(lambda: count_in_trail() == len(outcomes), 30, "each throttled call to be in the trail", every=0.5)
     # The search suggested in the advice finds the calls of the role's sessions.
     assert role in shlex.split(finding["advice"])
-    assert pod.arn in {record["userIdentity"].get("arn") for record in records(node, "--principal", role, "--action", "WatchSecrets")}
+    assert pod.arn in {
+        record["userIdentity"].get("arn") for record in records(node, "--principal", role, "--action", "WatchSecrets")
+    }
     wait_for_no_finding(node, "caller-throttled")

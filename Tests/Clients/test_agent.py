@@ -3,6 +3,7 @@ themselves.
 
 All other credential sources are disabled, and only 127.0.0.1 is called.
 """
+
 from __future__ import annotations
 
 import base64
@@ -101,13 +102,18 @@ class FakeCluster:
     @property
     def environment(self) -> dict:
         return {
-            "AWS_ENDPOINT_URL": f"https://127.0.0.1:{self._server.server_port}", "AWS_CA_BUNDLE": str(self.authority.file), "AWS_REGION": "eu-test-1",
+            "AWS_ENDPOINT_URL": f"https://127.0.0.1:{self._server.server_port}",
+            "AWS_CA_BUNDLE": str(self.authority.file),
+            "AWS_REGION": "eu-test-1",
         }
 
     def answer(self, headers: Any, body: str) -> tuple[int, str]:
         if self.refusal:
             code = f"<Code>{self.refusal_code}</Code>"
-            return self.refusal, f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>"
+            return (
+                self.refusal,
+                f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>",
+            )
         if headers["x-amz-target"] == "Conclave.WatchSecrets":
             # Respond as release 0.8.0 does, which makes the agent fall back to polling.
             return 400, json.dumps({"__type": "UnknownOperationException"})
@@ -121,15 +127,21 @@ class FakeCluster:
         return 200, (
             f'<{action}Response xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><{action}Result><Credentials>'
             f"<AccessKeyId>ASIA{self.sessions}</AccessKeyId><SecretAccessKey>s3cr3t/{self.sessions}+=</SecretAccessKey>"
-            f"<SessionToken>t0k3n/{self.sessions}+=</SessionToken><Expiration>{expiry}</Expiration></Credentials></{action}Result></{action}Response>"
+            f"<SessionToken>t0k3n/{self.sessions}+=</SessionToken><Expiration>{expiry}</Expiration></"
+            f"Credentials></{action}Result></{action}Response>"
         )
 
     def _value(self, headers: Any, question: dict) -> tuple[int, str]:
-        assert f"Credential=ASIA{self.sessions}/" in headers["authorization"] and headers["x-amz-security-token"] == f"t0k3n/{self.sessions}+="
+        assert (
+            f"Credential=ASIA{self.sessions}/" in headers["authorization"]
+            and headers["x-amz-security-token"] == f"t0k3n/{self.sessions}+="
+        )
         found = self.values.get((question["SecretId"], question.get("VersionStage", "AWSCURRENT")))
         self.reads.append(question["SecretId"])
         if not found:
-            return 400, json.dumps({"__type": "ResourceNotFoundException", "Message": "Secrets Manager can't find the specified secret."})
+            return 400, json.dumps(
+                {"__type": "ResourceNotFoundException", "Message": "Secrets Manager can't find the specified secret."}
+            )
         return 200, json.dumps({"Name": question["SecretId"], "VersionId": "v", **found})
 
 
@@ -142,8 +154,21 @@ class Agent:
         self.log = folder / "agent.log"
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [executable(), "agent", "--listen", "127.0.0.1:0", "--token-file", str(self.token_file), "--log-level", "debug", *options],
-                env=plain_environment(**{"HOME": str(folder), **environment}), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log,
+                [
+                    executable(),
+                    "agent",
+                    "--listen",
+                    "127.0.0.1:0",
+                    "--token-file",
+                    str(self.token_file),
+                    "--log-level",
+                    "debug",
+                    *options,
+                ],
+                env=plain_environment(**{"HOME": str(folder), **environment}),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=log,
                 text=True,
             )
         self.lines: dict = {}
@@ -164,12 +189,21 @@ class Agent:
     @property
     def application(self) -> dict:
         """The application's environment: the variables that the agent printed, and no other source of credentials."""
-        nothing = {"AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_EC2_METADATA_DISABLED": "true"}
+        nothing = {
+            "AWS_CONFIG_FILE": os.devnull,
+            "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+            "AWS_EC2_METADATA_DISABLED": "true",
+        }
         return plain_environment(HOME=str(self.folder), AWS_MAX_ATTEMPTS="1", AWS_PAGER="", **nothing, **self.lines)
 
     def run(self, *command: object) -> str:
         done = subprocess.run(
-            [str(part) for part in command], env=self.application, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
+            [str(part) for part in command],
+            env=self.application,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
         )
         assert done.returncode == 0, f"{done.stderr}\n{self.log.read_text()}"
         return done.stdout.strip()
@@ -227,7 +261,12 @@ def pod(cluster: FakeCluster, tmp_path: Path) -> dict:
     """The environment that a platform gives a container with a web identity."""
     token = tmp_path / "identity"
     token.write_text("a.b.c\n")
-    return {**cluster.environment, "AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token), "AWS_ROLE_SESSION_NAME": "pod-1"}
+    return {
+        **cluster.environment,
+        "AWS_ROLE_ARN": ROLE,
+        "AWS_WEB_IDENTITY_TOKEN_FILE": str(token),
+        "AWS_ROLE_SESSION_NAME": "pod-1",
+    }
 
 
 # ---------------------------------------------------------------- clients
@@ -237,17 +276,36 @@ def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, clus
     cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": "v4lue"}
     agent = start(pod)
     assert agent.run(sys.executable, "-c", READ_SECRET, "prod/db") == "container-role v4lue"
-    assert agent.run(AWS, "secretsmanager", "get-secret-value", "--secret-id", "prod/db", "--query", "SecretString", "--output", "text") == "v4lue"
+    assert (
+        agent.run(
+            AWS,
+            "secretsmanager",
+            "get-secret-value",
+            "--secret-id",
+            "prod/db",
+            "--query",
+            "SecretString",
+            "--output",
+            "text",
+        )
+        == "v4lue"
+    )
     (request,) = cluster.asked
     assert request == {
-        "Action": "AssumeRoleWithWebIdentity", "Version": "2011-06-15", "RoleArn": ROLE, "RoleSessionName": "pod-1", "WebIdentityToken": "a.b.c",
+        "Action": "AssumeRoleWithWebIdentity",
+        "Version": "2011-06-15",
+        "RoleArn": ROLE,
+        "RoleSessionName": "pod-1",
+        "WebIdentityToken": "a.b.c",
         "authorization": None,
     }
 
 
 def test_agent_assumes_a_role_with_a_users_access_key(start, cluster, tmp_path):
     file = tmp_path / "keys"
-    file.write_bytes(b"\xef\xbb\xbf[profile app]\r\n aws_access_key_id = AKIAUSER # mine\r\n aws_secret_access_key = x\r\n")
+    file.write_bytes(
+        b"\xef\xbb\xbf[profile app]\r\n aws_access_key_id = AKIAUSER # mine\r\n aws_secret_access_key = x\r\n"
+    )
     file.chmod(0o600)
     agent = start(cluster.environment, "--role-arn", ROLE, "--shared-credentials-file", str(file), "--profile", "app")
     assert agent.session() == "ASIA1"
@@ -258,16 +316,32 @@ def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
     """With `credential_process`, no agent keeps running, and the token is read again on each call."""
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "v4lue"}
     configuration = tmp_path / "config"
-    configuration.write_text(f"[default]\ncredential_process = '{executable()}' agent credentials --role-session-name by-hand\n")
+    configuration.write_text(
+        f"[default]\ncredential_process = '{executable()}' agent credentials --role-session-name by-hand\n"
+    )
     environment = plain_environment(
-        HOME=str(tmp_path), **cluster.environment, AWS_CONFIG_FILE=str(configuration), AWS_SHARED_CREDENTIALS_FILE=os.devnull,
-        AWS_EC2_METADATA_DISABLED="true", AWS_DEFAULT_REGION="eu-test-1", CONCLAVE_AGENT_CONFIG=str(tmp_path / "agent.yaml"))
+        HOME=str(tmp_path),
+        **cluster.environment,
+        AWS_CONFIG_FILE=str(configuration),
+        AWS_SHARED_CREDENTIALS_FILE=os.devnull,
+        AWS_EC2_METADATA_DISABLED="true",
+        AWS_DEFAULT_REGION="eu-test-1",
+        CONCLAVE_AGENT_CONFIG=str(tmp_path / "agent.yaml"),
+    )
     # Pass these settings in the agent's own file, since boto3 would use the environment variables itself.
-    (tmp_path / "agent.yaml").write_text(f"role-arn: {ROLE}\nweb-identity-token-file: {pod['AWS_WEB_IDENTITY_TOKEN_FILE']}\n")
+    (tmp_path / "agent.yaml").write_text(
+        f"role-arn: {ROLE}\nweb-identity-token-file: {pod['AWS_WEB_IDENTITY_TOKEN_FILE']}\n"
+    )
     for token in ("a.b.c", "d.e.f"):
         Path(pod["AWS_WEB_IDENTITY_TOKEN_FILE"]).write_text(token)
         done = subprocess.run(
-            [sys.executable, "-c", READ_SECRET, "x"], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+            [sys.executable, "-c", READ_SECRET, "x"],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.stdout.strip() == "custom-process v4lue", done.stderr
         assert cluster.asked[-1]["WebIdentityToken"] == token and cluster.asked[-1]["RoleSessionName"] == "by-hand"
 
@@ -275,8 +349,13 @@ def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
 def test_credential_errors_are_reported(cluster, pod):
     def refusal(**more: str) -> str:
         done = subprocess.run(
-            [executable(), "agent", "credentials"], env=plain_environment(**{**pod, **more}), stdin=subprocess.DEVNULL, capture_output=True,
-            text=True, timeout=60)
+            [executable(), "agent", "credentials"],
+            env=plain_environment(**{**pod, **more}),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode != 0 and not done.stdout
         return done.stderr
 
@@ -295,10 +374,15 @@ def test_credential_errors_are_reported(cluster, pod):
 
 def test_credentials_require_the_token_and_a_local_host_header(start, pod):
     agent = start(pod)
-    assert stat.S_IMODE(agent.token_file.stat().st_mode) == 0o400 and re.fullmatch("[0-9a-f]{64}", agent.token_file.read_text())
+    assert stat.S_IMODE(agent.token_file.stat().st_mode) == 0o400 and re.fullmatch(
+        "[0-9a-f]{64}", agent.token_file.read_text()
+    )
     port = agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0]
     assert agent.ask(Host=f"localhost:{port}")[0] == 200
-    assert agent.ask(Host=f"rebound.example.org:{port}") == (403, {"code": "host", "message": "the Host header does not name this machine"})
+    assert agent.ask(Host=f"rebound.example.org:{port}") == (
+        403,
+        {"code": "host", "message": "the Host header does not name this machine"},
+    )
     for wrong in ("", "0" * 64, agent.token_file.read_text()[:-1], f"Bearer {agent.token_file.read_text()}"):
         assert agent.ask(Authorization=wrong)[0] == 401
         assert agent.ask(path="/", Authorization=wrong)[0] == 401
@@ -382,7 +466,9 @@ def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_p
     trace = tmp_path / "told"
     (tmp_path / "agent.yaml").write_text(
         f"secrets: [{{name: prod/db, path: {previous}, mode: 0440, version-stage: AWSPREVIOUS}}]\n"
-        f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo ${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n")
+        f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo "
+        f"${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n"
+    )
     agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--secret", f"prod/db={current}")
     wait_for(trace.exists, 10, "the files and the command")
     assert current.read_text() == old and previous.read_bytes() == b"\0\xff"
@@ -429,13 +515,23 @@ def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
 def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
     script = (
-        "import signal; signal.signal(signal.SIGUSR1, lambda *_: print('told', flush=True)); print('ready', flush=True)\n"
-        "while True: signal.pause()")
+        "import signal; signal.signal(signal.SIGUSR1, lambda *_: print('told', "
+        "flush=True)); print('ready', flush=True)\n"
+        "while True: signal.pause()"
+    )
     application = subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE, text=True)
     try:
         assert application.stdout and application.stdout.readline() == "ready\n"
         (tmp_path / "pid").write_text(f"{application.pid}\n")
-        start(pod, "--secret", f"x={tmp_path / 'x'}", "--reload-pid-file", str(tmp_path / "pid"), "--reload-signal", "usr1")
+        start(
+            pod,
+            "--secret",
+            f"x={tmp_path / 'x'}",
+            "--reload-pid-file",
+            str(tmp_path / "pid"),
+            "--reload-signal",
+            "usr1",
+        )
         assert application.stdout.readline() == "told\n" and (tmp_path / "x").read_text() == "one"
     finally:
         application.kill()
@@ -445,10 +541,16 @@ def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
 def test_secret_and_token_files_get_the_configured_owner(start, pod, cluster, tmp_path):
     cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    (tmp_path / "agent.yaml").write_text(f"secrets: [{{name: x, path: {tmp_path / 'x'}, owner: 'nobody:0'}}]\ntoken-owner: nobody\n")
+    (tmp_path / "agent.yaml").write_text(
+        f"secrets: [{{name: x, path: {tmp_path / 'x'}, owner: 'nobody:0'}}]\ntoken-owner: nobody\n"
+    )
     agent = start(pod, "--config", str(tmp_path / "agent.yaml"))
     wait_for((tmp_path / "x").exists, 10, "the file")
-    assert (tmp_path / "x").owner() == "nobody" and (tmp_path / "x").group() == "root" and agent.token_file.owner() == "nobody"
+    assert (
+        (tmp_path / "x").owner() == "nobody"
+        and (tmp_path / "x").group() == "root"
+        and agent.token_file.owner() == "nobody"
+    )
 
 
 # ---------------------------------------------------------------- a real node
@@ -474,18 +576,30 @@ def test_node_treats_an_empty_session_token_as_absent(start, node: Node, secret,
     assert answer.status == 200 and json.loads(answer.body)["SecretString"] == value
 
     request = AWSRequest("GET", f"{node.endpoint}/?Action=GetCallerIdentity&Version=2011-06-15&X-Amz-Security-Token=")
-    SigV4QueryAuth(Credentials(given["AccessKeyId"], given["SecretAccessKey"]), "sts", node.region, expires=60).add_auth(request)
+    SigV4QueryAuth(
+        Credentials(given["AccessKeyId"], given["SecretAccessKey"]), "sts", node.region, expires=60
+    ).add_auth(request)
     assert "X-Amz-Security-Token=&" in request.url
     with node.connect() as connection:
-        assert connection.exchange(f"GET {request.url.removeprefix(node.endpoint)} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()).status == 200
+        assert (
+            connection.exchange(
+                f"GET {request.url.removeprefix(node.endpoint)} HTTP/1.1\r\nHost: {node.host}\r\n\r\n".encode()
+            ).status
+            == 200
+        )
 
 
 @LONG
 def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
     """The user may only assume the role, and the role may read one secret."""
     iam = boto3.client(
-        "iam", region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, aws_access_key_id=node.access_key_id,
-        aws_secret_access_key=node.secret_access_key)
+        "iam",
+        region_name=node.region,
+        endpoint_url=node.endpoint,
+        verify=node.ca_file,
+        aws_access_key_id=node.access_key_id,
+        aws_secret_access_key=node.secret_access_key,
+    )
     name = f"agent-{os.urandom(4).hex()}"
     user = iam.create_user(UserName=name)["User"]["Arn"]
     key = iam.create_access_key(UserName=name)["AccessKey"]
@@ -493,18 +607,35 @@ def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
     def policy(**statement: Any) -> str:
         return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **statement}]})
 
-    role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(Action="sts:AssumeRole", Principal={"AWS": user}))["Role"]["Arn"]
-    iam.put_role_policy(RoleName=name, PolicyName="read", PolicyDocument=policy(Action="secretsmanager:GetSecretValue", Resource=secret["ARN"]))
+    role = iam.create_role(
+        RoleName=name, AssumeRolePolicyDocument=policy(Action="sts:AssumeRole", Principal={"AWS": user})
+    )["Role"]["Arn"]
+    iam.put_role_policy(
+        RoleName=name,
+        PolicyName="read",
+        PolicyDocument=policy(Action="secretsmanager:GetSecretValue", Resource=secret["ARN"]),
+    )
     environment = {
-        **node.client_environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"], "AWS_ROLE_ARN": role,
+        **node.client_environment(),
+        "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
+        "AWS_ROLE_ARN": role,
         "AWS_ROLE_SESSION_NAME": "test",
     }
     once = subprocess.run(
-        [executable(), "agent", "credentials"], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        [executable(), "agent", "credentials"],
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert json.loads(once.stdout)["AccessKeyId"].startswith("ASIA"), once.stderr
     agent = start(environment)
     assert agent.run(sys.executable, "-c", READ_SECRET, secret["Name"]) == f"container-role {value}"
-    assert agent.run(AWS, "sts", "get-caller-identity", "--query", "Arn", "--output", "text").endswith(f":assumed-role/{name}/test")
+    assert agent.run(AWS, "sts", "get-caller-identity", "--query", "Arn", "--output", "text").endswith(
+        f":assumed-role/{name}/test"
+    )
 
     # Deactivating the key ends its sessions, and the agent reports why it cannot get new ones.
     iam.update_access_key(UserName=name, AccessKeyId=key["AccessKeyId"], Status="Inactive")

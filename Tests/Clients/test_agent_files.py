@@ -1,4 +1,5 @@
 """Tests `conclave agent` with the file system: path resolution, pending reloads, and the effects of SIGHUP."""
+
 from __future__ import annotations
 
 import json
@@ -55,8 +56,14 @@ def startup_error(environment: dict, folder: Path, *options: object, before: tup
     """Runs an agent that must fail to start, and returns its error output."""
     with open(folder / "errors", "w") as errors:
         done = subprocess.run(
-            [str(word) for word in (*before, executable(), "agent", *options)], env=plain_environment(HOME=str(folder), **environment),
-            cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, timeout=15)
+            [str(word) for word in (*before, executable(), "agent", *options)],
+            env=plain_environment(HOME=str(folder), **environment),
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=errors,
+            timeout=15,
+        )
     assert done.returncode == 1 and not done.stdout
     return (folder / "errors").read_text()
 
@@ -74,13 +81,27 @@ def test_symlinks_are_followed_and_preserved(start, pod, cluster, tmp_path):
     (memory / "deep").mkdir(parents=True)
     app.mkdir()
     (memory / "old").write_text("old")
-    links = {"old": memory / "old", "dangling": "../memory/new", "chain": "second", "second": memory / "chained", "folder": memory / "deep"}
+    links = {
+        "old": memory / "old",
+        "dangling": "../memory/new",
+        "chain": "second",
+        "second": memory / "chained",
+        "folder": memory / "deep",
+    }
     for name, target in links.items():
         (app / name).symlink_to(target)
     (tmp_path / "token").symlink_to(memory / "token")
     # ".." after a link is the parent of the link's target.
-    paths = {"old": "old", "dangling": "new", "chain": "chained", "folder/inside": "deep/inside", "folder/../beside": "beside"}
-    agent = start(pod, "--refresh-seconds", "1", "--reload-command", "true", *(f"--secret=x={app}/{path}" for path in paths))
+    paths = {
+        "old": "old",
+        "dangling": "new",
+        "chain": "chained",
+        "folder/inside": "deep/inside",
+        "folder/../beside": "beside",
+    }
+    agent = start(
+        pod, "--refresh-seconds", "1", "--reload-command", "true", *(f"--secret=x={app}/{path}" for path in paths)
+    )
     for value in ("pl41n-x", "pl41n-new"):
         put(cluster, "x", value)
         for target in paths.values():
@@ -154,16 +175,19 @@ def link_to_pipe(path: Path) -> None:
     path.symlink_to("pipe")
 
 
-@pytest.mark.parametrize(("make", "sentence"), [
-    (os.mkfifo, "is a named pipe"),
-    (link_to_pipe, "is a named pipe"),
-    (os.mkdir, "is a directory"),
-    (make_socket, "is a socket"),
-    pytest.param(lambda path: os.mknod(path, stat.S_IFCHR | 0o600, os.makedev(1, 3)), "is a device", marks=as_root),
-    (lambda path: path.symlink_to(path.name), "form a loop"),
-    (lambda path: path.symlink_to("/proc/self/fd/1"), "leads to an open file of a process"),
-    (lambda path: path.symlink_to("identity/below"), "Not a directory"),
-])
+@pytest.mark.parametrize(
+    ("make", "sentence"),
+    [
+        (os.mkfifo, "is a named pipe"),
+        (link_to_pipe, "is a named pipe"),
+        (os.mkdir, "is a directory"),
+        (make_socket, "is a socket"),
+        pytest.param(lambda path: os.mknod(path, stat.S_IFCHR | 0o600, os.makedev(1, 3)), "is a device", marks=as_root),
+        (lambda path: path.symlink_to(path.name), "form a loop"),
+        (lambda path: path.symlink_to("/proc/self/fd/1"), "leads to an open file of a process"),
+        (lambda path: path.symlink_to("identity/below"), "Not a directory"),
+    ],
+)
 def test_non_regular_file_is_refused_and_left_untouched(pod, tmp_path, make, sentence):
     make(tmp_path / "it")
     before = (tmp_path / "it").lstat()
@@ -223,13 +247,23 @@ def test_two_paths_to_the_same_file_are_refused(pod, tmp_path, other):
     assert f"the file of the secret x ('d/f') and the file of the secret y ('{other}') are the same file" in message
 
 
-@pytest.mark.parametrize(("path", "use"), [
-    ("token", "the token file"), ("agent.yaml", "the configuration file"), ("identity", "the web identity token file"),
-    ("keys", "the credentials file"), ("cluster/{authority}", "the CA bundle"), ("pid", "the pid file"), ("errors", "the agent's log"),
-    (".y.reload", "the reload marker of 'y'"),
-])
+@pytest.mark.parametrize(
+    ("path", "use"),
+    [
+        ("token", "the token file"),
+        ("agent.yaml", "the configuration file"),
+        ("identity", "the web identity token file"),
+        ("keys", "the credentials file"),
+        ("cluster/{authority}", "the CA bundle"),
+        ("pid", "the pid file"),
+        ("errors", "the agent's log"),
+        (".y.reload", "the reload marker of 'y'"),
+    ],
+)
 def test_a_secret_does_not_replace_a_file_that_the_agent_uses(pod, cluster, tmp_path, path, use):
-    (tmp_path / "agent.yaml").write_text("listen: 127.0.0.1:0\ntoken-file: token\nreload-pid-file: pid\nsecrets: [{name: y, path: y}]\n")
+    (tmp_path / "agent.yaml").write_text(
+        "listen: 127.0.0.1:0\ntoken-file: token\nreload-pid-file: pid\nsecrets: [{name: y, path: y}]\n"
+    )
     (tmp_path / "keys").write_text("[default]\naws_access_key_id = AKIAUSER\naws_secret_access_key = x\n")
     (tmp_path / "keys").chmod(0o600)
     identity = ("--shared-credentials-file", "keys") if path == "keys" else ()
@@ -239,7 +273,9 @@ def test_a_secret_does_not_replace_a_file_that_the_agent_uses(pod, cluster, tmp_
 
 
 def test_token_file_cannot_overwrite_the_web_identity_token(pod, tmp_path):
-    assert "and the web identity token file" in startup_error(pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "identity")
+    assert "and the web identity token file" in startup_error(
+        pod, tmp_path, "--listen", "127.0.0.1:0", "--token-file", "identity"
+    )
     assert (tmp_path / "identity").read_text() == "a.b.c\n"
 
 
@@ -252,7 +288,14 @@ def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path,
     works = tmp_path / "works"
     trace = tmp_path / "told"
     app.mkdir()
-    options = ("--refresh-seconds", "1", "--secret", f"x={app}/x", "--reload-command", f"test -e {works} && cat {app}/x >> {trace}")
+    options = (
+        "--refresh-seconds",
+        "1",
+        "--secret",
+        f"x={app}/x",
+        "--reload-command",
+        f"test -e {works} && cat {app}/x >> {trace}",
+    )
     agent = start(pod, *options)
     wait_for_log(agent, "the application was not told")
     agent.signal(end)
@@ -282,7 +325,9 @@ def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
     (volume / "x").write_text("pl41n-x")
     (volume / "x").chmod(0o400)
     (volume / ".x.reload").touch()
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {trace}")
+    agent = start(
+        pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {trace}"
+    )
     wait_for_log(agent, "there is no directory")
     volume.rename(tmp_path / "app")
     wait_for_content(trace, "told\n")
@@ -291,7 +336,12 @@ def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
 def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
     killed = tmp_path / "killed"
     trace = tmp_path / "told"
-    options = ("--secret", f"x={tmp_path}/x", "--reload-command", f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi")
+    options = (
+        "--secret",
+        f"x={tmp_path}/x",
+        "--reload-command",
+        f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi",
+    )
     assert Agent(tmp_path, pod, *options).process.wait(20) == -signal.SIGKILL
     start(pod, *options)
     wait_for_content(trace, "told\n")
@@ -300,7 +350,15 @@ def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
 def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
     file = tmp_path / "x"
     trace = tmp_path / "told"
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"chmod 440 {file}; umask >> {trace}")
+    agent = start(
+        pod,
+        "--refresh-seconds",
+        "1",
+        "--secret",
+        f"x={file}",
+        "--reload-command",
+        f"chmod 440 {file}; umask >> {trace}",
+    )
     wait_for_log(agent, "ran the reload command")
     wait_for_polls(cluster)
     assert trace.read_text() == "0077\n" and mode(file) == 0o440
@@ -339,7 +397,17 @@ def test_restoring_a_mode_does_not_trigger_a_reload(start, pod, cluster, tmp_pat
 @LONG
 def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
     """Eight polls take 8 s. With exponential backoff they would take more than 90 s."""
-    start(pod, "--refresh-seconds", "1", "--secret", f"missing={tmp_path}/m", "--secret", f"x={tmp_path}/x", "--reload-command", "false")
+    start(
+        pod,
+        "--refresh-seconds",
+        "1",
+        "--secret",
+        f"missing={tmp_path}/m",
+        "--secret",
+        f"x={tmp_path}/x",
+        "--reload-command",
+        "false",
+    )
     wait_for(lambda: cluster.reads.count("x") >= 8, 40, "eight looks")
 
 
@@ -369,12 +437,21 @@ def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
         file.write_text(text)
         agent.signal(signal.SIGHUP)
 
-    change(f"role-arn: {ROLE}2\ntoken-owner: '{os.getuid()}'\nreload-command: cat {y} > {trace}\nsecrets: [{{name: y, path: {y}, mode: '0440'}}]\n")
+    change(
+        f"role-arn: {ROLE}2\ntoken-owner: '{os.getuid()}'\nreload-command: cat {y} > "
+        f"{trace}\nsecrets: [{{name: y, path: {y}, mode: '0440'}}]\n"
+    )
     wait_for_content(trace, "pl41n-y")
-    assert mode(y) == 0o440 and cluster.asked[-1]["RoleArn"] == f"{ROLE}2" and cluster.reads == ["x", "y"] and x.exists()
+    assert (
+        mode(y) == 0o440 and cluster.asked[-1]["RoleArn"] == f"{ROLE}2" and cluster.reads == ["x", "y"] and x.exists()
+    )
     wait_for_log(agent, "takes effect at the next start")
 
-    mistakes = {"a: b: c": "is not valid YAML", "": "is empty", f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {file}}}]": "are the same file"}
+    mistakes = {
+        "a: b: c": "is not valid YAML",
+        "": "is empty",
+        f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {file}}}]": "are the same file",
+    }
     for number, (text, cause) in enumerate(mistakes.items()):
         put(cluster, "y", f"pl41n-{number}")
         change(text)
@@ -416,9 +493,15 @@ def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
     try:
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
-            urls = [f"https://127.0.0.1:{closed.getsockname()[1]}", pod.pop("AWS_ENDPOINT_URL"), second.environment["AWS_ENDPOINT_URL"]]
+            urls = [
+                f"https://127.0.0.1:{closed.getsockname()[1]}",
+                pod.pop("AWS_ENDPOINT_URL"),
+                second.environment["AWS_ENDPOINT_URL"],
+            ]
             (tmp_path / "agent.yaml").write_text(f"endpoint-url: {json.dumps(urls)}\n")
-            agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--refresh-seconds", "1", "--secret", f"x={tmp_path}/x")
+            agent = start(
+                pod, "--config", str(tmp_path / "agent.yaml"), "--refresh-seconds", "1", "--secret", f"x={tmp_path}/x"
+            )
             assert agent.lines["AWS_ENDPOINT_URL"] == urls[0]
             wait_for_content(tmp_path / "x", "pl41n-x")
             assert not second.reads
@@ -427,11 +510,22 @@ def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
             cluster.refusal = 503
             put(cluster, "x", "pl41n-new")
             wait_for_content(tmp_path / "x", "pl41n-new")
-            assert second.reads and "changed to another node" in agent.log.read_text() and "cannot refresh" not in agent.log.read_text()
+            assert (
+                second.reads
+                and "changed to another node" in agent.log.read_text()
+                and "cannot refresh" not in agent.log.read_text()
+            )
 
             def once() -> subprocess.CompletedProcess:
                 command = [executable(), "agent", "credentials", "--endpoint-url", ", ".join(urls)]
-                return subprocess.run(command, env=plain_environment(**pod), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+                return subprocess.run(
+                    command,
+                    env=plain_environment(**pod),
+                    stdin=subprocess.DEVNULL,
+                    capture_output=True,
+                    text=True,
+                    timeout=60,
+                )
 
             agent.stop()
             assert json.loads(once().stdout)["AccessKeyId"] == "ASIA2"
@@ -448,7 +542,11 @@ def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
     hanging = FakeCluster(cluster.authority.folder, like=cluster)
     hanging.answers.clear()
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        urls = [f"https://127.0.0.1:{silent.getsockname()[1]}", hanging.environment["AWS_ENDPOINT_URL"], pod["AWS_ENDPOINT_URL"]]
+        urls = [
+            f"https://127.0.0.1:{silent.getsockname()[1]}",
+            hanging.environment["AWS_ENDPOINT_URL"],
+            pod["AWS_ENDPOINT_URL"],
+        ]
         agent = Agent(tmp_path, pod, "--endpoint-url", ",".join(urls), "--secret", f"x={tmp_path}/x")
         try:
             wait_for((tmp_path / "x").exists, 60, "the file")
@@ -463,11 +561,18 @@ def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
 
 def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluster, tmp_path):
     manual = (Path(__file__).parents[2] / "docs/use/pods.md").read_text()
-    program, *words = manual.split("startupProbe: {exec: {command: [")[1].split("]")[0].replace("/run/agent", str(tmp_path)).split(", ")
+    program, *words = (
+        manual.split("startupProbe: {exec: {command: [")[1]
+        .split("]")[0]
+        .replace("/run/agent", str(tmp_path))
+        .split(", ")
+    )
     assert program == "conclave"
 
     def probe() -> subprocess.CompletedProcess:
-        return subprocess.run([executable(), *words], env={}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        return subprocess.run(
+            [executable(), *words], env={}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
+        )
 
     start(pod, "--secret", f"prod/db={tmp_path}/password")
     early = probe()

@@ -1,4 +1,5 @@
 """What the audit trail records, and how its records are searched."""
+
 from __future__ import annotations
 
 import functools
@@ -25,8 +26,27 @@ from test_web_identity import Platform
 pytestmark = pytest.mark.about("audit")
 
 # Operations that need no permission, or that decide for themselves which callers to accept.
-NO_PERMISSION_NEEDED = {"SearchParameters", "GetCallerIdentity", "GetSessionToken", "GetConsoleSession", "ListMissingRights", "SearchSecrets"}
-READ_ONLY_PREFIXES = ("Get", "List", "Describe", "BatchGet", "Validate", "Simulate", "Lookup", "Encrypt", "Decrypt", "ReEncrypt", "Generate")
+NO_PERMISSION_NEEDED = {
+    "SearchParameters",
+    "GetCallerIdentity",
+    "GetSessionToken",
+    "GetConsoleSession",
+    "ListMissingRights",
+    "SearchSecrets",
+}
+READ_ONLY_PREFIXES = (
+    "Get",
+    "List",
+    "Describe",
+    "BatchGet",
+    "Validate",
+    "Simulate",
+    "Lookup",
+    "Encrypt",
+    "Decrypt",
+    "ReEncrypt",
+    "Generate",
+)
 READ_ONLY_PREFIXES += ("Search", "Verify", "Explain", "Watch")
 
 
@@ -59,33 +79,60 @@ def sample_requests(node, service, operation, marker):
     """
     model = None if service == "conclave" else node.client(service=service).meta.service_model
     if operation == "GetConsoleSession":
-        return [(f"Action={operation}&Version={model.api_version}&Value={marker}".encode(), {"content_type": "application/x-www-form-urlencoded"})]
+        return [
+            (
+                f"Action={operation}&Version={model.api_version}&Value={marker}".encode(),
+                {"content_type": "application/x-www-form-urlencoded"},
+            )
+        ]
     if model is None or operation not in model.operation_names:
         options = {"signed": [("X-Amz-Target", f"{service if model else 'Conclave'}.{operation}")]}
         body = {"SecretId": "thing", "ReceiptId": new_token()}
     else:
         known = model.operation_model(operation)
-        made = create_serializer(model.protocol, False).serialize_to_request(example(known.input_shape) if known.input_shape else {}, known)
+        made = create_serializer(model.protocol, False).serialize_to_request(
+            example(known.input_shape) if known.input_shape else {}, known
+        )
         if model.protocol == "query":
-            forms = [{**made["body"], "Value": marker}, {"Action": operation, "Version": model.api_version, "MaxItems": marker}]
+            forms = [
+                {**made["body"], "Value": marker},
+                {"Action": operation, "Version": model.api_version, "MaxItems": marker},
+            ]
             return [(urlencode(form).encode(), {"content_type": "application/x-www-form-urlencoded"}) for form in forms]
         target = [item for item in made["headers"].items() if item[0] == "X-Amz-Target"]
         options = {"method": made["method"], "path": made["url_path"], "signed": target}
         body = json.loads(made["body"] or "{}")
-    return [({**body, "SecretString": marker, "Plaintext": marker, "Value": marker}, options), (f'{{"SecretId": {marker}}}'.encode(), options)]
+    return [
+        ({**body, "SecretString": marker, "Plaintext": marker, "Value": marker}, options),
+        (f'{{"SecretId": {marker}}}'.encode(), options),
+    ]
 
 
 def test_every_call_by_every_kind_of_caller_has_one_record(node):
     iam = node.client(service="iam")
     everything = document("*", Resource="*")
-    keys = [iam.create_access_key(UserName=iam.create_user(UserName=user)["User"]["UserName"])["AccessKey"] for user in ("ann", "nobody")]
+    keys = [
+        iam.create_access_key(UserName=iam.create_user(UserName=user)["User"]["UserName"])["AccessKey"]
+        for user in ("ann", "nobody")
+    ]
     iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=everything)
-    role = iam.create_role(RoleName="all", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
+    role = iam.create_role(
+        RoleName="all", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
+    )["Role"]["Arn"]
     iam.put_role_policy(RoleName="all", PolicyName="all", PolicyDocument=everything)
     sts = as_somebody(node, keys[0], "sts")
-    keys += [sts.assume_role(RoleArn=role, RoleSessionName="job")["Credentials"], sts.get_federation_token(Name="guest")["Credentials"]]
+    keys += [
+        sts.assume_role(RoleArn=role, RoleSessionName="job")["Credentials"],
+        sts.get_federation_token(Name="guest")["Credentials"],
+    ]
     keys.append({"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
-    callers = [("IAMUser", "user/ann"), ("IAMUser", "user/nobody"), ("AssumedRole", "all/job"), ("FederatedUser", "guest"), ("Root", "root")]
+    callers = [
+        ("IAMUser", "user/ann"),
+        ("IAMUser", "user/nobody"),
+        ("AssumedRole", "all/job"),
+        ("FederatedUser", "guest"),
+        ("Root", "root"),
+    ]
     # The operations come from the node's metrics, so that new ones are covered automatically.
     operations = set(re.findall(r'service="(\w+)",operation="(\w+)"', "".join(metrics(node))))
     operations -= {("other", "other"), ("sts", "AssumeRoleWithWebIdentity")}
@@ -95,7 +142,12 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
     for service, operation in sorted(operations):
         for body, options in sample_requests(node, service, operation, marker):
             for key, caller in zip(keys, callers):
-                by = with_options(node.signer, service=service, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
+                by = with_options(
+                    node.signer,
+                    service=service,
+                    access_key_id=key["AccessKeyId"],
+                    secret_access_key=key["SecretAccessKey"],
+                )
                 token = [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
                 answer = node.call(None, body, by=by, **{**options, "signed": options.get("signed", []) + token})
                 # A poll that finds no work is not audited.
@@ -108,12 +160,25 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
         service, operation, key, (kind, name), answer = calls[record["requestID"]]
         who = record["userIdentity"]
         outcome = record["conclave"]["outcome"]
-        assert (record["eventSource"].split(".")[0], record["eventName"], record["sourceIPAddress"]) == (service, operation, "127.0.0.1")
-        assert (who["type"], who["accessKeyId"], who["accountId"], who["arn"].endswith(name)) == (kind, key["AccessKeyId"], ACCOUNT, True)
+        assert (record["eventSource"].split(".")[0], record["eventName"], record["sourceIPAddress"]) == (
+            service,
+            operation,
+            "127.0.0.1",
+        )
+        assert (who["type"], who["accessKeyId"], who["accountId"], who["arn"].endswith(name)) == (
+            kind,
+            key["AccessKeyId"],
+            ACCOUNT,
+            True,
+        )
         response_text = f"{answer.headers}{answer.body!r}"
-        assert outcome == ("ok" if answer.status < 300 else "denied" if "AccessDenied" in response_text else "failed"), operation
+        assert outcome == (
+            "ok" if answer.status < 300 else "denied" if "AccessDenied" in response_text else "failed"
+        ), operation
         assert outcome != "ok" or name != "user/nobody" or operation in NO_PERMISSION_NEEDED
-        assert ("errorCode" in record) == (outcome != "ok") and (service == "lambda" or record.get("errorCode", "") in response_text), operation
+        assert ("errorCode" in record) == (outcome != "ok") and (
+            service == "lambda" or record.get("errorCode", "") in response_text
+        ), operation
         assert record["readOnly"] == operation.startswith(READ_ONLY_PREFIXES), operation
     assert_not_stored(node, marker, *(key["SecretAccessKey"] for key in keys), keys[2]["SessionToken"])
 
@@ -125,7 +190,11 @@ def assert_not_stored(node, *texts):
 
 
 def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, name, value):
-    wait_for(lambda: sm.get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name), 60, "the day of the read")
+    wait_for(
+        lambda: sm.get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name),
+        60,
+        "the day of the read",
+    )
     reader = user_clients(node, "secretsmanager:*", "ssm:*")
     for _ in range(3):
         reader().get_secret_value(SecretId=name)
@@ -140,7 +209,9 @@ def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, na
     sm.put_secret_value(SecretId=name, SecretString=new_value())
     sm.get_secret_value(SecretId=name)
     [use] = told(node, "secret", "usage", name)[0]["secrets"]
-    assert use["behind"] == [arn] and [reading["reads"] for reading in use["readings"] if reading["reader"] == arn] == [5]
+    assert use["behind"] == [arn] and [reading["reads"] for reading in use["readings"] if reading["reader"] == arn] == [
+        5
+    ]
     idle = sm.create_secret(Name=new_name())["Name"]
     assert {idle, name} & {use["name"] for use in told(node, "secret", "usage", "--unused")[0]["secrets"]} == {idle}
     calls = sum(count for metric, count in metrics(node).items() if metric.startswith("aws_usage_call_count"))
@@ -165,7 +236,15 @@ def test_parameter_records_contain_versions_but_no_values(node):
     by_id = {record["requestID"]: record for record in records(node, "--action", "ssm:*")}
     found = [by_id[answer["ResponseMetadata"]["RequestId"]] for answer in answers]
     arn = f"arn:aws:ssm:{node.region}:{ACCOUNT}:parameter{name}"
-    assert [[one["ARN"] for one in record["resources"]] for record in found] == [[arn], [arn, key], [arn], [arn], [arn], [arn, key], [arn]]
+    assert [[one["ARN"] for one in record["resources"]] for record in found] == [
+        [arn],
+        [arn, key],
+        [arn],
+        [arn],
+        [arn],
+        [arn, key],
+        [arn],
+    ]
     data = [record.get("additionalEventData", {}) for record in found]
     assert [record["responseElements"] for record in found[:3]] == [{"version": 1}, {"version": 2}, {"version": 1}]
     # A read without decryption reveals no value, so it records no version.
@@ -180,7 +259,9 @@ def test_unauthenticated_requests_are_recorded_as_counts(node):
     start_time = time.monotonic()
     for _ in range(20):
         with node.connect() as connection:
-            connection.exchange(node.sign("ListSecrets", {}, by=with_options(node.signer, secret_access_key="wrong")).render())
+            connection.exchange(
+                node.sign("ListSecrets", {}, by=with_options(node.signer, secret_access_key="wrong")).render()
+            )
 
     def counts():
         details = [record["additionalEventData"] for record in awaited(node, "UnidentifiedRequests")]
@@ -194,13 +275,19 @@ def test_web_identity_is_recorded_without_its_token(node, tmp_path):
     platform = Platform(node, tmp_path)
     platform.register()
     token = platform.provider.token()
-    session = node.client(service="sts").assume_role_with_web_identity(RoleArn=platform.role, RoleSessionName="pod", WebIdentityToken=token)
+    session = node.client(service="sts").assume_role_with_web_identity(
+        RoleArn=platform.role, RoleSessionName="pod", WebIdentityToken=token
+    )
     [record] = records(node, "--action", "sts:AssumeRoleWithWebIdentity")
     assert record["userIdentity"]["userName"] == "system:serviceaccount:default:app"
     assert record["responseElements"]["credentials"] == {"accessKeyId": session["Credentials"]["AccessKeyId"]}
-    identity_fields = [record["responseElements"][member] for member in ("subjectFromWebIdentityToken", "provider", "audience")]
+    identity_fields = [
+        record["responseElements"][member] for member in ("subjectFromWebIdentityToken", "provider", "audience")
+    ]
     assert identity_fields == ["system:serviceaccount:default:app", platform.arn, "sts.amazonaws.com"]
-    page = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": platform.role}])
+    page = node.client(service="cloudtrail").lookup_events(
+        LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": platform.role}]
+    )
     assert page["Events"][0]["EventName"] == "AssumeRoleWithWebIdentity"
     assert_not_stored(node, token)
     assert [record["userIdentity"]["type"] for record in records(node, "--action", "SetProviderKeys")] == ["Operator"]
@@ -213,9 +300,13 @@ def test_rotation_is_audited_without_function_data(node, sm, secret, name):
     Turn(node, function).end(error=marker)
     for _ in range(4):
         Turn(node, function).work(marker).end()
-    node.client(service="lambda").invoke(FunctionName=function, InvocationType="Event", Payload=json.dumps({"Name": marker}))
+    node.client(service="lambda").invoke(
+        FunctionName=function, InvocationType="Event", Payload=json.dumps({"Name": marker})
+    )
     awaited(node, "RotationSucceeded", "--secret", name)
-    system_events = [record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"]
+    system_events = [
+        record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"
+    ]
     assert system_events == ["RotationStarted", "RotationFailed", "RotationSucceeded"]
     assert_not_stored(node, marker)
 
@@ -239,18 +330,26 @@ def test_both_regions_record_a_replication(tmp_path, name, value):
 
 def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, name):
     [account] = told(node, "account", "create")
-    other = functools.partial(as_somebody, node, {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]})
+    other = functools.partial(
+        as_somebody, node, {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]}
+    )
     sm.describe_secret(SecretId=name)
     with pytest.raises(ClientError):
         other().get_secret_value(SecretId=secret["ARN"])
     query = {"LookupAttributes": [{"AttributeKey": "ResourceName", "AttributeValue": secret["ARN"]}]}
     trail = node.client(service="cloudtrail")
-    events = trail.get_paginator("lookup_events").paginate(**query, PaginationConfig={"PageSize": 2}).build_full_result()["Events"]
+    events = (
+        trail.get_paginator("lookup_events")
+        .paginate(**query, PaginationConfig={"PageSize": 2})
+        .build_full_result()["Events"]
+    )
     seen = [(event["EventName"], event.get("Username")) for event in events]
     assert seen == [("GetSecretValue", None), ("DescribeSecret", "root"), ("CreateSecret", "root")]
     assert json.loads(events[0]["CloudTrailEvent"])["userIdentity"]["type"] == "AWSAccount"
     assert [event["EventName"] for event in other("cloudtrail").lookup_events(**query)["Events"]] == ["GetSecretValue"]
-    assert trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventId", "AttributeValue": events[1]["EventId"]}])["Events"] == [events[1]]
+    assert trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventId", "AttributeValue": events[1]["EventId"]}])[
+        "Events"
+    ] == [events[1]]
     for wrong, code in (({"NextToken": "x"}, "InvalidNextToken"), ({"StartTime": 9, "EndTime": 1}, "InvalidTimeRange")):
         with pytest.raises(ClientError, match=code):
             trail.lookup_events(**wrong)
@@ -278,7 +377,12 @@ def test_value_sent_in_the_wrong_member_is_not_stored(node, secret, name, value)
 
 def test_tail_prints_existing_and_new_records(node, sm, secret, name, tmp_path):
     output = tmp_path / "shown"
-    with output.open("w") as file, subprocess.Popen([node.binary, "audit", "tail", "--secret", name, "--data-dir", node.data], stdout=file) as tail:
+    with (
+        output.open("w") as file,
+        subprocess.Popen(
+            [node.binary, "audit", "tail", "--secret", name, "--data-dir", node.data], stdout=file
+        ) as tail,
+    ):
         try:
             wait_for(lambda: "CreateSecret" in output.read_text(), 60, "the old record")
             sm.describe_secret(SecretId=name)

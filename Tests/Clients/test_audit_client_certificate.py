@@ -1,4 +1,5 @@
 """A node presents a client certificate to a real rsyslog that checks peer names, and to an HTTPS sink."""
+
 from __future__ import annotations
 
 import json
@@ -38,7 +39,16 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
         input(type="imtcp" address="127.0.0.1" port="{port}" ruleset="audit")
         action(type="omfile" file="{folder}/own")
     """)
-    command = [programs / "usr/sbin/rsyslogd", "-n", "-f", folder / "rsyslog.conf", "-i", folder / "pid", "-M", libraries / "rsyslog"]
+    command = [
+        programs / "usr/sbin/rsyslogd",
+        "-n",
+        "-f",
+        folder / "rsyslog.conf",
+        "-i",
+        folder / "pid",
+        "-M",
+        libraries / "rsyslog",
+    ]
     with subprocess.Popen(command, env={"LD_LIBRARY_PATH": str(libraries)}, stdin=subprocess.DEVNULL) as process:
         try:
             wait_for(lambda: is_listening(port), 30, "rsyslog")
@@ -55,7 +65,9 @@ def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_nod
     wrong = certify(tmp_path, "other", certify(tmp_path, "other-root"), hosts=["other.test"], usage="clientAuth")
     right = certify(tmp_path, "node", root, hosts=["node.test"], usage="clientAuth")
     with rsyslog(tmp_path, root, driver) as port:
-        node = make_node(region="eu-west-1", options=[*AUDITED, "--audit-syslog", f"127.0.0.1:{port}", "--audit-ca-file", str(root)]).start()
+        node = make_node(
+            region="eu-west-1", options=[*AUDITED, "--audit-syslog", f"127.0.0.1:{port}", "--audit-ca-file", str(root)]
+        ).start()
         wait_for(lambda: "set audit-certificate-file and audit-key-file" in node.log_tail(100), 30, "the advice")
         node.stop()
         node.start(options=["--audit-certificate-file", str(wrong), "--audit-key-file", str(key_of(wrong))])
@@ -65,8 +77,12 @@ def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_nod
         # Replace the certificate while the node is running.
         shutil.copy(right, wrong)
         shutil.copy(key_of(right), key_of(wrong))
-        wait_for(lambda: metrics(node)['conclave_audit_unforwarded_records{to="syslog"}'] == 0, 60, "the records", every=0.2)
-        host, text = wait_for(lambda: received.exists() and received.read_text().splitlines()[:-1], 30, "rsyslog's file")[0].split(" ", 1)
+        wait_for(
+            lambda: metrics(node)['conclave_audit_unforwarded_records{to="syslog"}'] == 0, 60, "the records", every=0.2
+        )
+        host, text = wait_for(
+            lambda: received.exists() and received.read_text().splitlines()[:-1], 30, "rsyslog's file"
+        )[0].split(" ", 1)
     assert (host, json.loads(text)["conclave"]["record"]) == ("node-1.eu-west-1", 1)
 
 
@@ -78,11 +94,32 @@ def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: P
         receiver.context.load_verify_locations(client)
         receiver.context.verify_mode = ssl.CERT_REQUIRED
         receiver.willing.set()
-        node = make_node(options=[
-            *AUDITED, "--audit-sink", f"https://{receiver.address}/in", "--audit-sink-authorization-file", str(tmp_path / "header"),
-            "--audit-ca-file", str(authority.file), "--audit-certificate-file", str(client)])
-        serve = ["serve", "--data-dir", node.data, "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", *node.options]
+        node = make_node(
+            options=[
+                *AUDITED,
+                "--audit-sink",
+                f"https://{receiver.address}/in",
+                "--audit-sink-authorization-file",
+                str(tmp_path / "header"),
+                "--audit-ca-file",
+                str(authority.file),
+                "--audit-certificate-file",
+                str(client),
+            ]
+        )
+        serve = [
+            "serve",
+            "--data-dir",
+            node.data,
+            "--listen",
+            "127.0.0.1:0",
+            "--peer-listen",
+            "127.0.0.1:0",
+            *node.options,
+        ]
         assert "needs both" in refusal(conclave(*serve))
-        assert "belongs to another certificate" in refusal(conclave(*serve, "--audit-key-file", key_of(certify(tmp_path, "other"))))
+        assert "belongs to another certificate" in refusal(
+            conclave(*serve, "--audit-key-file", key_of(certify(tmp_path, "other")))
+        )
         node.start(options=["--audit-key-file", str(key_of(client))])
         wait_for(lambda: receiver.posted, 30, "the records")

@@ -1,4 +1,5 @@
 """The audit trail survives its node: other nodes keep copies, which serve searches and repairs."""
+
 from __future__ import annotations
 
 import json
@@ -106,7 +107,11 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
     copy = file_containing(copy_folders(cluster, source)[0], name)
     damaged = corrupt_record(original, name), corrupt_record(copy, name)
     done = conclave("audit", "verify", "--data-dir", holder.data)
-    assert done.returncode == 1 and f"audit/{original.name}" in done.stdout and f"audit-copies/node-1/{copy.name}" in done.stdout
+    assert (
+        done.returncode == 1
+        and f"audit/{original.name}" in done.stdout
+        and f"audit-copies/node-1/{copy.name}" in done.stdout
+    )
     assert [it["state"] for it in verdicts(holder)[0]["copies"]] == ["damaged", "intact"]
 
     for node, file, content in zip((holder, source), (copy, original), reversed(damaged)):
@@ -117,7 +122,11 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
         assert file.with_name(outcome["kept_as"]).read_bytes().startswith(prefixes[outcome["kept_as"]])
     later, _ = create_and_read_secret(source)
     assert is_intact(source) and repair(source) == (0, [])
-    assert len(records(holder, "--secret", name)) == 2 and request_ids(search(holder, name)) == [request] and request_ids(search(holder, later))
+    assert (
+        len(records(holder, "--secret", name)) == 2
+        and request_ids(search(holder, name)) == [request]
+        and request_ids(search(holder, later))
+    )
     assert len(records(holder, "--action", "RepairAuditTrail", "--outcome", "ok")) == 2
 
     # Copies are compressed like originals, and searches use them when the original is missing.
@@ -141,7 +150,9 @@ def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     assert (status, outcome["state"]) == (1, "damaged") and "no node that answers has a good copy" in outcome["reason"]
     assert not list((source.data / "audit").glob("*.damaged"))
     assert repair(source, "--accept-loss")[0] == 0
-    assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(source, "--action", "AuditLossAccepted")
+    assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(
+        source, "--action", "AuditLossAccepted"
+    )
     for command in ("search", "export"):
         done = search(source, name, command)
         assert (done.returncode, request_ids(done)) == (0, [request]) and "an operator has accepted" in done.stderr
@@ -168,7 +179,11 @@ def test_copies_keep_records_that_their_node_has_lost(cluster, loss):
     later, later_request = create_and_read_secret(source)
     wait_until_copied(cluster, source, later)
     for command in ("search", "export"):
-        assert [request_ids(search(other, it, command)) for it in (kept, name, later)] == [[kept_request], [request], [later_request]]
+        assert [request_ids(search(other, it, command)) for it in (kept, name, later)] == [
+            [kept_request],
+            [request],
+            [later_request],
+        ]
     events = [record["eventID"] for record in records(other)]
     assert len(events) == len(set(events))
     wait_for(lambda: verdicts(other)[2]["state"] == "damaged", 30, "the loss to be anchored", every=0.3)
@@ -196,10 +211,16 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
     # While the lost node is still a member, search results are marked as incomplete.
     done = search(first, name)
     assert (done.returncode, request_ids(done)) == (2, [request])
-    assert "Records of node 3 may be missing: it does not answer, and the copy of its trail ends with record " in done.stderr
+    assert (
+        "Records of node 3 may be missing: it does not answer, and the copy of its trail ends with record "
+        in done.stderr
+    )
     cluster.join([first.peer_address])
     done = run(first, "cluster", "replace", "--node", 3, "--with", 4)
-    assert done.returncode == 0 and "Node 3 cannot hand over its audit trail. The copy of its records ends with record" in done.stderr
+    assert (
+        done.returncode == 0
+        and "Node 3 cannot hand over its audit trail. The copy of its records ends with record" in done.stderr
+    )
     cluster.nodes.remove(lost)
     done = search(first, name)
     assert (done.returncode, request_ids(done)) == (0, [request]) and "Node 3 was removed at" in done.stderr
@@ -223,7 +244,11 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
     [usage] = told(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in usage["readings"]] == [1]
     asked = [{"AttributeKey": "ResourceName", "AttributeValue": name}]
-    events = node.client(service="cloudtrail").get_paginator("lookup_events").paginate(LookupAttributes=asked, PaginationConfig={"PageSize": 1})
+    events = (
+        node.client(service="cloudtrail")
+        .get_paginator("lookup_events")
+        .paginate(LookupAttributes=asked, PaginationConfig={"PageSize": 1})
+    )
     assert [event["EventName"] for event in events.search("Events[]")].count("GetSecretValue") == 1
     assert is_intact(node) and [verdict["state"] for verdict in verdicts(node)] == ["removed"] * 3 + ["intact"] * 3
 
@@ -247,7 +272,9 @@ def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     name, request = create_and_read_secret(source)
     wait_for_finding(holder, "audit-copy-failing", "node 2")
     wait_for_finding(source, "audit-not-copied", "node 1")
-    assert metrics(holder)["conclave_audit_copy_failing"] == 1 and metrics(source)["conclave_audit_uncopied_records"] > 0
+    assert (
+        metrics(holder)["conclave_audit_copy_failing"] == 1 and metrics(source)["conclave_audit_uncopied_records"] > 0
+    )
     assert create_and_read_secret(holder) and create_and_read_secret(source)
     folder.parent.unlink()
     (holder.data / "away").rename(folder.parent)
@@ -260,4 +287,6 @@ def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     create_and_read_secret(source)
     done = run(holder, "cluster", "remove", "--node", 1)
     assert done.returncode == 0 and "No other node could copy the audit records" in done.stderr
-    assert re.search(r"[Aa]t least \d+ (records|later ones) are missing", search(holder, name).stderr)  # The holder may have a partial copy.
+    assert re.search(
+        r"[Aa]t least \d+ (records|later ones) are missing", search(holder, name).stderr
+    )  # The holder may have a partial copy.

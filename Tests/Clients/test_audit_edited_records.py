@@ -1,6 +1,7 @@
 """Audit query results are verified: an intact copy replaces an edited record, and without a copy the result is marked
 as incomplete.
 """
+
 from __future__ import annotations
 
 import json
@@ -13,7 +14,15 @@ from support.identities import as_somebody, document
 from support.marks import LONG
 from support.node import with_options
 from support.operator import conclave
-from test_audit_copies import audited_cluster, copy_folders, file_containing, request_ids, restart, wait_until_copied, wait_until_packed
+from test_audit_copies import (
+    audited_cluster,
+    copy_folders,
+    file_containing,
+    request_ids,
+    restart,
+    wait_until_copied,
+    wait_until_packed,
+)
 
 pytestmark = pytest.mark.about("audit")
 
@@ -29,8 +38,8 @@ def forge(folder, secret):
     file = file_containing(folder, secret)
     content = file.read_bytes()
     start = 32
-    while length := int.from_bytes(content[start:start + 4], "big"):
-        frame = content[start:start + length + 21]
+    while length := int.from_bytes(content[start : start + 4], "big"):
+        frame = content[start : start + length + 21]
         if secret.encode() in frame and TRUE_NAME.encode() in frame:
             with file.open("r+b") as opened:
                 opened.seek(start)
@@ -49,7 +58,11 @@ def trail(tmp_path_factory):
         source, holder = cluster.nodes
         iam = source.client(service="iam")
         reader = iam.create_user(UserName=TRUE_NAME)["User"]["Arn"]
-        iam.put_user_policy(UserName=TRUE_NAME, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
+        iam.put_user_policy(
+            UserName=TRUE_NAME,
+            PolicyName="read",
+            PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
+        )
         client = as_somebody(source, iam.create_access_key(UserName=TRUE_NAME)["AccessKey"])
         for name in ("edited-read", "sound-read"):
             source.client().create_secret(Name=name, SecretString="x")
@@ -69,7 +82,12 @@ def call(node, service, target, members):
 
 def lookup_events(node, key, value):
     """Calls LookupEvents without an SDK, since SDKs drop `MissingNodes`."""
-    page = call(node, "cloudtrail", "CloudTrail_20131101.LookupEvents", {"LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}]})
+    page = call(
+        node,
+        "cloudtrail",
+        "CloudTrail_20131101.LookupEvents",
+        {"LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}]},
+    )
     assert "NextToken" not in page
     return [json.loads(event["CloudTrailEvent"])["requestID"] for event in page["Events"]], page.get("MissingNodes")
 
@@ -120,9 +138,17 @@ def test_lookup_events_returns_the_original_record(trail):
 
 def assert_answers_are_incomplete(trail):
     for command in ("search", "export"):
-        for options, expected in ((("--principal", TRUE_NAME), []), (("--principal", FORGED_NAME), []), ((), [trail.sound])):
+        for options, expected in (
+            (("--principal", TRUE_NAME), []),
+            (("--principal", FORGED_NAME), []),
+            ((), [trail.sound]),
+        ):
             done = run(trail.holder, "audit", command, *READ_FILTER, *options)
-            assert (done.returncode, request_ids(done)) == (2, expected) and INCOMPLETE in done.stderr, (command, options, done.stderr)
+            assert (done.returncode, request_ids(done)) == (2, expected) and INCOMPLETE in done.stderr, (
+                command,
+                options,
+                done.stderr,
+            )
     assert usage(trail.source) == (2, [])
     assert lookup_events(trail.source, "Username", TRUE_NAME) == ([], [1])
 

@@ -1,4 +1,5 @@
 """The audit trail under faults: modified files, killed nodes, full disks and stalled sinks."""
+
 from __future__ import annotations
 
 import json
@@ -42,8 +43,8 @@ def split_frames(content):
     assert content.startswith(b"conclave-audit-1")
     parts = [content[:32]]
     offset = 32
-    while length := int.from_bytes(content[offset:offset + 4], "big"):
-        parts.append(content[offset:offset + length + 21])
+    while length := int.from_bytes(content[offset : offset + 4], "big"):
+        parts.append(content[offset : offset + length + 21])
         offset += length + 21
     return parts
 
@@ -62,7 +63,12 @@ def test_verify_reports_the_first_modified_record(audited):
     [file] = (audited.data / "audit").glob("*.records")
     good = split_frames(file.read_bytes())
     edited = good[15].replace(b"conclave", b"Conclave").replace(b"root", b"toor")
-    changes = {15: [*good[:15], edited, *good[16:]], 7: good[:7] + good[8:], 9: [*good[:9], good[10], good[9], *good[11:]], 12: good[:12]}
+    changes = {
+        15: [*good[:15], edited, *good[16:]],
+        7: good[:7] + good[8:],
+        9: [*good[:9], good[10], good[9], *good[11:]],
+        12: good[:12],
+    }
     for number, parts in changes.items():
         overwrite(file, b"".join(parts).ljust(sum(map(len, good)), b"\0"))
         assert first_bad_record(audited) == [number]
@@ -131,7 +137,10 @@ def write_until_killed(node):
             while True:
                 name = new_name()
                 for operation in ("CreateSecret", "GetSecretValue"):
-                    answer = node.call(operation, {"Name": name, "SecretId": name, "SecretString": "x", "ClientRequestToken": new_token()})
+                    answer = node.call(
+                        operation,
+                        {"Name": name, "SecretId": name, "SecretString": "x", "ClientRequestToken": new_token()},
+                    )
                     answered.append(answer.headers["x-amzn-requestid"])
 
     with ThreadPoolExecutor(8) as pool:
@@ -145,7 +154,9 @@ def write_until_killed(node):
 
 
 def audited_secret_names(node):
-    return [record["requestParameters"]["name"] for record in records(node, "--action", "CreateSecret", "--outcome", "ok")]
+    return [
+        record["requestParameters"]["name"] for record in records(node, "--action", "CreateSecret", "--outcome", "ok")
+    ]
 
 
 def test_every_response_and_write_has_one_record_after_a_kill(audited):
@@ -207,7 +218,9 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         assert len(others[0].client(service="cloudtrail").lookup_events(LookupAttributes=attributes)["Events"]) == 3
 
         block_audit_writes(leader)
-        wait_for(lambda: list_secrets_status(leader) == 503 and metrics(leader)["conclave_audit_failing"], 60, "a refusal")
+        wait_for(
+            lambda: list_secrets_status(leader) == 503 and metrics(leader)["conclave_audit_failing"], 60, "a refusal"
+        )
         wait_for(lambda: cluster.leader() is not leader, 60, "another leader")
         # Until all nodes follow the new leader, the cluster is degraded regardless of its audit trails.
         wait_for(lambda: all_agree_on_leader(leader), 60, "all to follow the new leader")
@@ -220,7 +233,11 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, 60, "a copy")
         leader.kill()
         [lost] = [it for it in verdicts(others[0]) if it["state"] != "intact"]
-        assert (lost["node"], lost["missing_records"], max(it["last_record"] for it in lost["copies"])) == (number, 0, count)
+        assert (lost["node"], lost["missing_records"], max(it["last_record"] for it in lost["copies"])) == (
+            number,
+            0,
+            count,
+        )
         assert run(others[0], "audit", "search").returncode == 2
         wait_for(lambda: run(others[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
         assert "addendum" in awaited(others[0], "CreateAccount")[0]
@@ -230,7 +247,9 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
 
 def test_on_failure_continue_counts_missed_records(audited):
     obstacle = block_audit_writes(audited.start(options=["--audit-on-failure", "continue"]))
-    wait_for(lambda: list_secrets_status(audited) == 200 and metrics(audited)["conclave_audit_failing"], 60, "the failure")
+    wait_for(
+        lambda: list_secrets_status(audited) == 200 and metrics(audited)["conclave_audit_failing"], 60, "the failure"
+    )
     assert list_secrets_status(audited, 5) == 200
     obstacle.rmdir()
 
@@ -260,7 +279,9 @@ def test_full_disk_uses_the_reserve_and_then_refuses_calls(audited):
         assert audited.call("CreateSecret", {"Name": "refused", "ClientRequestToken": new_token()}).status == 503
         (disk / "ballast").unlink()
         wait_for(lambda: list_secrets_status(audited) == 200, 60, "an answer")
-        assert len(records(audited, "--action", "ListSecrets", "--outcome", "ok")) == 5 and first_bad_record(audited) == []
+        assert (
+            len(records(audited, "--action", "ListSecrets", "--outcome", "ok")) == 5 and first_bad_record(audited) == []
+        )
         assert audited.call("ListSecrets", {}).json["SecretList"] == []
 
 
@@ -271,7 +292,9 @@ def test_full_disk_still_has_room_to_record_a_deletion(audited):
         stack.callback(audited.end)
         audited.start().stop()
         wait_until_anchored(audited.start())
-        wait_for(lambda: (disk / "spare-last").exists() and len(list(disk.glob("*.records"))) == 1, 60, "the compression")
+        wait_for(
+            lambda: (disk / "spare-last").exists() and len(list(disk.glob("*.records"))) == 1, 60, "the compression"
+        )
         audited.stop()
         for spare in disk.glob("spare-?"):
             spare.unlink()
@@ -289,8 +312,17 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
     (tmp_path / "header").write_text("Bearer word\n")
     with receiving(authority) as receiver:
         audited.options += [
-            "--audit-sink", f"https://{receiver.address}/in", "--audit-sink-authorization-file", str(tmp_path / "header"),
-            "--audit-syslog", receiver.address, "--audit-ca-file", str(authority.file), "--audit-keep-bytes", "1"]
+            "--audit-sink",
+            f"https://{receiver.address}/in",
+            "--audit-sink-authorization-file",
+            str(tmp_path / "header"),
+            "--audit-syslog",
+            receiver.address,
+            "--audit-ca-file",
+            str(authority.file),
+            "--audit-keep-bytes",
+            "1",
+        ]
         secret = audited.start().client().create_secret(Name="changed", SecretString="x")
         audited.stop()
         wait_until_anchored(audited.start())
@@ -302,7 +334,9 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
         receiver.willing.set()
         wait_for(lambda: verdicts(audited)[0]["first_record"] > 1, 90, "the deletion", every=0.3)
         assert first_bad_record(audited) == [] and records(audited, "--action", "AuditRecordsDeleted")
-        wait_for(lambda: all(record in receiver.posted and record in receiver.logged for record in kept), 60, "all records")
+        wait_for(
+            lambda: all(record in receiver.posted and record in receiver.logged for record in kept), 60, "all records"
+        )
         event = next(line for line in receiver.posted if line.get("detail-type") == "Secret Label Updated")
         assert event["detail"] == {"name": "changed", "labelUpdated": "AWSCURRENT", "versionId": secret["VersionId"]}
 
@@ -310,7 +344,11 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
         audited.stop()
         position = int((audited.data / "audit" / "forwarded-sink").read_text().split()[0])
         audited.start()
-        wait_for(lambda: [line.get("eventName") for line in receiver.posted].count("StartLogging") >= 3, 60, "the next records")
+        wait_for(
+            lambda: [line.get("eventName") for line in receiver.posted].count("StartLogging") >= 3,
+            60,
+            "the next records",
+        )
         assert position > 1 and not records(audited, "--action", "AuditRecordsNotForwarded")
 
 

@@ -1,4 +1,5 @@
 """Each audit trail fault raises a finding, which clears once its advice is followed."""
+
 from __future__ import annotations
 
 import os
@@ -25,7 +26,11 @@ def test_unwritable_trail_raises_a_finding(make_node):
     os.truncate(max((node.data / "audit").glob("*.records")), 5 << 20)
     wait_for(lambda: node.call("ListSecrets", {}).status == 503, 30, "a refusal", every=0.2)
     finding = wait_for_finding(node, "audit-failing", "node 1")
-    assert finding["severity"] == "critical" and str(obstacle) in finding["text"] and "refuses all calls" in finding["text"]
+    assert (
+        finding["severity"] == "critical"
+        and str(obstacle) in finding["text"]
+        and "refuses all calls" in finding["text"]
+    )
     obstacle.rmdir()
     wait_for_no_finding(node, "audit-failing")
     assert node.call("ListSecrets", {}).status == 200
@@ -38,9 +43,17 @@ def test_sink_that_rejects_records_raises_a_finding(make_node, tmp_path):
     header.write_text("Bearer wrong\n")
     with receiving(authority) as receiver:
         receiver.willing.set()
-        node = make_node(options=[
-            *WATCHED, "--audit-sink", f"https://{receiver.address}/in", "--audit-sink-authorization-file", str(header),
-            "--audit-ca-file", str(authority.file)]).start()
+        node = make_node(
+            options=[
+                *WATCHED,
+                "--audit-sink",
+                f"https://{receiver.address}/in",
+                "--audit-sink-authorization-file",
+                str(header),
+                "--audit-ca-file",
+                str(authority.file),
+            ]
+        ).start()
         finding = wait_for_finding(node, "audit-not-forwarded", "sink of node 1")
         assert "503" in finding["text"] and "audit-sink" in finding["advice"]
         header.write_text("Bearer word\n")

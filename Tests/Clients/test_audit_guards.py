@@ -1,4 +1,5 @@
 """Audit records cannot be hidden or evicted by padding, denied calls, a corrupt byte or a proxy in front of syslog."""
+
 from __future__ import annotations
 
 import json
@@ -35,7 +36,7 @@ def test_records_after_a_corrupt_byte_survive_a_restart(audited, place):
     [file] = (audited.data / "audit").glob("*.records")
     content = bytearray(file.read_bytes())
     ends = [32]
-    while length := int.from_bytes(content[ends[-1]:ends[-1] + 4], "big"):
+    while length := int.from_bytes(content[ends[-1] : ends[-1] + 4], "big"):
         ends.append(ends[-1] + length + 21)
     content[ends[number - (place > 0)] + place] ^= 0x41
     file.write_bytes(content)
@@ -48,7 +49,9 @@ def test_records_after_a_corrupt_byte_survive_a_restart(audited, place):
     later_export = run(audited, "audit", "export", "--secret", "behind")
     assert len(later_export.stdout.splitlines()) == 1 and "is damaged" in audited.log_tail(100)
     for incomplete in (done, later_export, run(audited, "audit", "cost")):
-        assert incomplete.returncode == 2 and "Records of node 1 may be missing: some are damaged" in incomplete.stderr, incomplete.args
+        assert (
+            incomplete.returncode == 2 and "Records of node 1 may be missing: some are damaged" in incomplete.stderr
+        ), incomplete.args
     assert [finding["record"] for finding in verdicts(audited)[0]["findings"]] == [number]
 
 
@@ -74,7 +77,12 @@ def test_records_are_resent_if_the_syslog_proxy_has_no_backend(audited, tmp_path
 
         receiver.finish_request = drop
         audited.start(options=["--audit-syslog", receiver.address, "--audit-ca-file", str(authority.file)])
-        wait_for(lambda: len(dropped) >= 2 or not metrics(audited)['conclave_audit_unforwarded_records{to="syslog"}'], 60, "two tries", every=0.2)
+        wait_for(
+            lambda: len(dropped) >= 2 or not metrics(audited)['conclave_audit_unforwarded_records{to="syslog"}'],
+            60,
+            "two tries",
+            every=0.2,
+        )
         assert not (audited.data / "audit" / "forwarded-syslog").exists()
         assert "check the server behind it" in audited.log_tail(100)
 
@@ -86,11 +94,18 @@ def test_records_are_resent_if_the_syslog_proxy_has_no_backend(audited, tmp_path
 def test_padded_policy_is_recorded_without_its_padding(audited):
     iam = audited.start().client(service="iam")
     iam.create_user(UserName="padded")
-    statement = {"Effect": "Allow", "Action": "*", "Resource": "*", "Condition": {"StringNotEquals": {"aws:UserAgent": 'two  "blanks'}}}
+    statement = {
+        "Effect": "Allow",
+        "Action": "*",
+        "Resource": "*",
+        "Condition": {"StringNotEquals": {"aws:UserAgent": 'two  "blanks'}},
+    }
     document = functions.policy(statement)
     for padding in (" " * 50_000, "\n\t" * 60_000):
         iam.put_user_policy(UserName="padded", PolicyName="all", PolicyDocument=document[0] + padding + document[1:])
-    recorded = [record["requestParameters"]["policyDocument"] for record in records(audited, "--action", "PutUserPolicy")]
+    recorded = [
+        record["requestParameters"]["policyDocument"] for record in records(audited, "--action", "PutUserPolicy")
+    ]
     assert [json.loads(text) for text in recorded] == [json.loads(document)] * 2 and max(map(len, recorded)) < 200
 
 
@@ -109,20 +124,31 @@ def test_denied_calls_get_small_records_and_are_only_counted_over_quota(audited)
     iam = as_somebody(audited, flooder.credentials, "iam")
     rng = random.Random(1)
     count = 400
-    iam.meta.events.register("before-send", lambda request, **_: request.headers.__setitem__("User-Agent", rng.randbytes(500).hex()))
+    iam.meta.events.register(
+        "before-send", lambda request, **_: request.headers.__setitem__("User-Agent", rng.randbytes(500).hex())
+    )
     for _ in range(count):
         name = "".join(chr(rng.randrange(0x4E00, 0x9FFF)) for _ in range(2_000))
-        assert outcome(iam.get_policy, PolicyArn=f"arn:aws:iam::{flooder.arn.split(':')[4]}:policy/{name}") == "AccessDenied"
+        assert (
+            outcome(iam.get_policy, PolicyArn=f"arn:aws:iam::{flooder.arn.split(':')[4]}:policy/{name}")
+            == "AccessDenied"
+        )
 
     def counted():
         return sum(int(record["additionalEventData"]["count"]) for record in awaited(audited, "RefusedRequests"))
 
     full_records = records(audited, "--action", "GetPolicy")
-    assert 0 < len(full_records) < count / 2 and max(len(json.dumps(record, ensure_ascii=False).encode()) for record in full_records) < 3_500
+    assert (
+        0 < len(full_records) < count / 2
+        and max(len(json.dumps(record, ensure_ascii=False).encode()) for record in full_records) < 3_500
+    )
     wait_for(lambda: counted() + len(full_records) == count, 60, "every refusal to be counted", every=0.3)
     assert metrics(audited)["conclave_audit_counted_calls_total"] == count - len(full_records)
     summary = awaited(audited, "RefusedRequests", "--principal", flooder.arn)[0]
-    assert summary["recipientAccountId"] == flooder.arn.split(":")[4] and "GetPolicy AccessDenied" in summary["additionalEventData"]["calls"]
+    assert (
+        summary["recipientAccountId"] == flooder.arn.split(":")[4]
+        and "GetPolicy AccessDenied" in summary["additionalEventData"]["calls"]
+    )
 
     # Calls that need no permission do not bypass the caller's quota of records.
     sts = as_somebody(audited, flooder.credentials, "sts")
@@ -132,7 +158,16 @@ def test_denied_calls_get_small_records_and_are_only_counted_over_quota(audited)
     # The account that owns the requested secret still gets a record.
     assert outcome(flooder.sm.get_secret_value, SecretId=audited.arn("x" * 500 + "-AbCdEf")) == "AccessDeniedException"
     attributes = [{"AttributeKey": "EventName", "AttributeValue": "RefusedRequests"}]
-    wait_for(lambda: audited.client(service="cloudtrail").lookup_events(LookupAttributes=attributes)["Events"], 60, "the record", every=0.3)
+    wait_for(
+        lambda: audited.client(service="cloudtrail").lookup_events(LookupAttributes=attributes)["Events"],
+        60,
+        "the record",
+        every=0.3,
+    )
     # The flood does not hide other callers' records.
     assert outcome(as_somebody(audited, colleague.credentials).list_secrets) == "AccessDeniedException"
-    assert len(records(audited, "--action", "ListSecrets", "--outcome", "denied")) == len(records(audited, "--secret", "early")) == 1
+    assert (
+        len(records(audited, "--action", "ListSecrets", "--outcome", "denied"))
+        == len(records(audited, "--secret", "early"))
+        == 1
+    )

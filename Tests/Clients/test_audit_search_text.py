@@ -1,4 +1,5 @@
 """Search text may be a leaked secret value, so audit records never contain it."""
+
 from __future__ import annotations
 
 import json
@@ -20,7 +21,10 @@ SEARCHES = {
     "SearchParameters": ("conclave", lambda text: {"Text": text}),
     "ListSecrets": ("secretsmanager", lambda text: {"Filters": [{"Key": "all", "Values": [text]}]}),
     "BatchGetSecretValue": ("secretsmanager", lambda text: {"Filters": [{"Key": "name", "Values": [text]}]}),
-    "DescribeParameters": ("ssm", lambda text: {"ParameterFilters": [{"Key": "Name", "Option": "Contains", "Values": [text]}]}),
+    "DescribeParameters": (
+        "ssm",
+        lambda text: {"ParameterFilters": [{"Key": "Name", "Option": "Contains", "Values": [text]}]},
+    ),
 }
 
 
@@ -39,7 +43,11 @@ def test_a_search_is_recorded_without_its_text(audited, operation):
     service, members = SEARCHES[operation]
     allowed = user(audited, "*")
     refused = user(audited)
-    statuses = [signed(audited, who.credentials, service, operation, members(text)).status for who in (allowed, refused) for text in TEXTS]
+    statuses = [
+        signed(audited, who.credentials, service, operation, members(text)).status
+        for who in (allowed, refused)
+        for text in TEXTS
+    ]
     assert statuses[0] == 200 and statuses[2] == 400
     found = records(audited, "--action", operation)
     assert len(found) == len(statuses) and [record for record in found if MARKER in json.dumps(record)] == []
@@ -47,7 +55,10 @@ def test_a_search_is_recorded_without_its_text(audited, operation):
 
 def test_secret_list_records_no_text(audited):
     who = user(audited, "*")
-    key = {"AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"]}
+    key = {
+        "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"],
+    }
     # A value in Base64 may contain slashes.
     for text in (MARKER, f"{MARKER}/x+y=="):
         done = conclave("secret", "list", text, **{**audited.client_environment(), **key})

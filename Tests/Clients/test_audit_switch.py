@@ -1,4 +1,5 @@
 """The audit trail is on in a new cluster, and `conclave audit on` and `off` apply to all nodes."""
+
 from __future__ import annotations
 
 import json
@@ -53,7 +54,10 @@ def records_by_request_id(node):
 
 def chain(node, number):
     # The node's audit records, in the order of its hash chain.
-    return sorted((record for record in records(node) if record["conclave"]["node"] == number), key=lambda record: record["conclave"]["record"])
+    return sorted(
+        (record for record in records(node) if record["conclave"]["node"] == number),
+        key=lambda record: record["conclave"]["record"],
+    )
 
 
 def last_stop_logging_data(node, number):
@@ -74,7 +78,9 @@ def paused(*nodes):
 @LONG
 def test_first_call_to_each_node_is_audited(cluster):
     # The test harness calls GetRandomPassword once on each node that it starts.
-    assert sorted(record["conclave"]["node"] for record in records(cluster.nodes[0], "--action", "GetRandomPassword")) == [1, 2, 3]
+    assert sorted(
+        record["conclave"]["node"] for record in records(cluster.nodes[0], "--action", "GetRandomPassword")
+    ) == [1, 2, 3]
     assert not shown(cluster.nodes[0], "audit-off")
 
 
@@ -86,7 +92,8 @@ def test_empty_search_gives_hints_only_for_the_filters_used(cluster):
         return done.stdout + done.stderr
 
     assert search("--action", "GetSecretValu") == (
-        "No record matches.\n'GetSecretValu' is not an action that Conclave knows. Did you mean GetSecretValue?\n")
+        "No record matches.\n'GetSecretValu' is not an action that Conclave knows. Did you mean GetSecretValue?\n"
+    )
     assert "GetSecretValue?" in search("--action", "GetSecret") and "Give a whole name" in search("--action", "read")
     for known in ("RotationFailed", "restore-secret", "Nothing*"):
         assert search("--action", known) == "No record matches.\n"
@@ -105,7 +112,10 @@ def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     meanwhile = [read(node) for node in cluster.nodes * 3]
     first.client().create_secret(Name="unrecorded")
     # Changes from before the switch, such as a seal's registration, may still follow these records.
-    assert [it["eventName"] for it in chain(first, 2) if it["eventName"] in ("SwitchAuditOff", "StopLogging")] == ["SwitchAuditOff", "StopLogging"]
+    assert [it["eventName"] for it in chain(first, 2) if it["eventName"] in ("SwitchAuditOff", "StopLogging")] == [
+        "SwitchAuditOff",
+        "StopLogging",
+    ]
     for number, node in enumerate(cluster.nodes, 1):
         assert last_stop_logging_data(first, number)["switchedOffBy"].endswith(" on node 2")
         wait_until_anchored(node)
@@ -115,13 +125,21 @@ def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     assert not any(shown(node, "audit-off") for node in cluster.nodes)
     after = [read(node) for node in cluster.nodes]
     found = records_by_request_id(first)
-    assert set(before + after) <= set(found) and not set(meanwhile) & set(found) and not records(first, "--secret", "unrecorded")
+    assert (
+        set(before + after) <= set(found)
+        and not set(meanwhile) & set(found)
+        and not records(first, "--secret", "unrecorded")
+    )
     for old, new in zip(before, after):
         assert [found[new][member] for member in ("requestParameters", "additionalEventData")] == [
-            found[old][member] for member in ("requestParameters", "additionalEventData")]
+            found[old][member] for member in ("requestParameters", "additionalEventData")
+        ]
     [command] = records(first, "--action", "SwitchAuditOn")
     assert command["userIdentity"]["type"] == "Operator"
-    assert sum("switchedOnBy" in record["additionalEventData"] for record in records(first, "--action", "StartLogging")) == 3
+    assert (
+        sum("switchedOnBy" in record["additionalEventData"] for record in records(first, "--action", "StartLogging"))
+        == 3
+    )
     wait_for_no_finding(first, "audit-off")
 
 
@@ -192,7 +210,11 @@ def test_node_setting_overrides_the_switch_and_is_reported(cluster):
     finding = wait_for_finding(first, "audit-off-on-node", "node 3", seen_by=[third])
     assert "CONCLAVE_AUDIT" in finding["advice"]
     done = conclave("audit", "off", "--data-dir", third.data)
-    assert done.returncode == 0 and "Node 2 keeps recording: its own setting 'audit: true' wins" in done.stdout and "Node 1" not in done.stdout
+    assert (
+        done.returncode == 0
+        and "Node 2 keeps recording: its own setting 'audit: true' wins" in done.stdout
+        and "Node 1" not in done.stdout
+    )
     requests = [read(node) for node in cluster.nodes]
     assert switch(third, "on") == {1: ("follows", True), 2: ("own_setting", True), 3: ("own_setting", False)}
     requests.append(read(third))
@@ -221,14 +243,21 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
         node.options += ["--seal-key-file", str(key)]
         told(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     wait_for_finding(node.start(), "audit-off", "cluster")
-    finding = wait_for(lambda: [it for it in shown(node, "audit-off") if it["advice"].startswith("conclave")], 30, "the upgrade", every=0.5)[0]
+    finding = wait_for(
+        lambda: [it for it in shown(node, "audit-off") if it["advice"].startswith("conclave")],
+        30,
+        "the upgrade",
+        every=0.5,
+    )[0]
     refused = run(node, "audit", "search")
     assert refused.returncode == 2 and "keeps no audit trail" in refused.stderr
     assert not (node.data / "audit").exists()
 
     follow(finding)
     answer = node.call("ListSecrets", {})
-    assert [record["requestID"] for record in records(node, "--action", "ListSecrets")] == [answer.headers["x-amzn-requestid"]]
+    assert [record["requestID"] for record in records(node, "--action", "ListSecrets")] == [
+        answer.headers["x-amzn-requestid"]
+    ]
     if source == "snapshot":
         awaited(node, "ClusterRestored")
     wait_for_no_finding(node, "audit-off")

@@ -1,4 +1,5 @@
 """The unmodified AWS CLI 2 signs in through a third-party identity provider."""
+
 from __future__ import annotations
 
 import json
@@ -24,7 +25,9 @@ def provider(tmp_path: Path) -> Iterator[MockProvider]:
 
 
 @pytest.mark.parametrize("flags", [[], ["--remote"]], ids=["same-device", "remote"])
-def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provider: MockProvider, tmp_path: Path, flags: list) -> None:
+def test_aws_login_reads_a_secret_and_renews_credentials(
+    own_node: Node, provider: MockProvider, tmp_path: Path, flags: list
+) -> None:
     node = own_node
     program = conda("awscli=2") / "bin" / "aws"
     name = new_name("prod/payments/")
@@ -32,7 +35,8 @@ def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provide
     node.client().create_secret(Name=name, SecretString=value)
     enable(node, provider)
     for arguments in [
-        ("sign-in", "grant", "--group", "payments", "--role", "payments"), ("access", "grant", "--role", "payments", "--read", "prod/payments/*"),
+        ("sign-in", "grant", "--group", "payments", "--role", "payments"),
+        ("access", "grant", "--role", "payments", "--read", "prod/payments/*"),
         ("sign-in", "profile"),
     ]:
         done = conclave(*arguments, **node.client_environment())
@@ -41,10 +45,21 @@ def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provide
     # AWS_ENDPOINT_URL keeps the CLI on loopback regardless of the profile. BROWSER=true makes opening a browser a
     # no-op.
     environment = plain_environment(
-        HOME=str(tmp_path), AWS_CONFIG_FILE=str(tmp_path / "config"), AWS_PROFILE="conclave", AWS_ENDPOINT_URL=node.endpoint,
-        AWS_CA_BUNDLE=node.ca_file, AWS_EC2_METADATA_DISABLED="true", AWS_PAGER="", NO_PROXY="127.0.0.1", BROWSER="true", PYTHONUNBUFFERED="1")
+        HOME=str(tmp_path),
+        AWS_CONFIG_FILE=str(tmp_path / "config"),
+        AWS_PROFILE="conclave",
+        AWS_ENDPOINT_URL=node.endpoint,
+        AWS_CA_BUNDLE=node.ca_file,
+        AWS_EC2_METADATA_DISABLED="true",
+        AWS_PAGER="",
+        NO_PROXY="127.0.0.1",
+        BROWSER="true",
+        PYTHONUNBUFFERED="1",
+    )
 
-    with subprocess.Popen([program, "login", *flags], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(
+        [program, "login", *flags], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+    ) as process:
         try:
             url = next(line.strip() for line in process.stdout if "/v1/authorize?" in line)
             output, _ = process.communicate(Browser(node, provider).approve(url, "alice") + "\n", timeout=120)
@@ -54,7 +69,9 @@ def test_aws_login_reads_a_secret_and_renews_credentials(own_node: Node, provide
 
     def read() -> subprocess.CompletedProcess:
         command = [program, "secretsmanager", "get-secret-value", "--secret-id", name, "--output", "json"]
-        return subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False)
+        return subprocess.run(
+            command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, check=False
+        )
 
     def expire_credentials() -> str:
         """Marks the cached credentials as expired. Returns their access key ID."""

@@ -1,4 +1,5 @@
 """AWS-managed policies: which exist, what they allow, and when nodes on the previous release block their use."""
+
 from __future__ import annotations
 
 import json
@@ -31,7 +32,9 @@ def last_release() -> str:
 
 
 def manual_section(heading: str) -> str:
-    return (Path(__file__).parents[2] / "docs/use/access.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return (
+        (Path(__file__).parents[2] / "docs/use/access.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    )
 
 
 def user_with_policies(node, *names: str) -> Identity:
@@ -43,18 +46,24 @@ def user_with_policies(node, *names: str) -> Identity:
 
 def client(node, somebody: Identity, service: str):
     key = somebody.credentials
-    return node.client(service=service, aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"])
+    return node.client(
+        service=service, aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"]
+    )
 
 
 def test_manual_lists_exactly_the_existing_policies(node):
     section = manual_section("AWS-managed policies")
-    listed = [name for row in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE) for name in re.findall("`(.*?)`", row)]
+    listed = [
+        name for row in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE) for name in re.findall("`(.*?)`", row)
+    ]
     iam = node.client(service="iam")
     found = iam.list_policies(Scope="AWS")["Policies"]
     assert sorted(one["Arn"] for one in found) == sorted(AWS + name for name in listed)
     assert len({one["PolicyId"] for one in found}) == len(found)
     for one in found:
-        assert iam.get_policy_version(PolicyArn=one["Arn"], VersionId=one["DefaultVersionId"])["PolicyVersion"]["Document"]["Statement"]
+        assert iam.get_policy_version(PolicyArn=one["Arn"], VersionId=one["DefaultVersionId"])["PolicyVersion"][
+            "Document"
+        ]["Statement"]
 
 
 def test_only_the_client_policy_can_read_values(node, sm):
@@ -64,15 +73,26 @@ def test_only_the_client_policy_can_read_values(node, sm):
     sm.create_secret(Name=f"{name}/default", SecretString=new_value())
     blob = node.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     others = user_with_policies(
-        node, "ReadOnlyAccess", "job-function/ViewOnlyAccess", "SecurityAudit", "AWSKeyManagementServicePowerUser", "AmazonSSMFullAccess",
-        "AWSLambda_ReadOnlyAccess", "AWSCloudTrail_ReadOnlyAccess", "service-role/AWSLambdaVPCAccessExecutionRole")
+        node,
+        "ReadOnlyAccess",
+        "job-function/ViewOnlyAccess",
+        "SecurityAudit",
+        "AWSKeyManagementServicePowerUser",
+        "AmazonSSMFullAccess",
+        "AWSLambda_ReadOnlyAccess",
+        "AWSCloudTrail_ReadOnlyAccess",
+        "service-role/AWSLambdaVPCAccessExecutionRole",
+    )
     reader = user_with_policies(node, "AWSSecretsManagerClientReadOnlyAccess", "AmazonSSMReadOnlyAccess")
     for secret in (name, f"{name}/default"):
         others.sm.describe_secret(SecretId=secret)
         assert outcome(others.sm.get_secret_value, SecretId=secret) == DENIED
         assert outcome(others.sm.batch_get_secret_value, SecretIdList=[secret]) == DENIED
         parameter = {"Name": f"/aws/reference/secretsmanager/{secret}", "WithDecryption": True}
-        assert [outcome(client(node, one, "ssm").get_parameter, **parameter) == "ok" for one in (others, reader)] == [False, True]
+        assert [outcome(client(node, one, "ssm").get_parameter, **parameter) == "ok" for one in (others, reader)] == [
+            False,
+            True,
+        ]
         reader.sm.get_secret_value(SecretId=secret)
     for somebody in (others, reader):
         assert outcome(somebody.kms.decrypt, CiphertextBlob=blob) == DENIED
@@ -81,23 +101,46 @@ def test_only_the_client_policy_can_read_values(node, sm):
 
 @LONG
 def test_manual_recipe_for_human_users_works(node, sm, tmp_path):
-    commands = [line for line in manual_section("Rights for people").replace("\\\n", " ").splitlines() if line.startswith("    ")]
-    environment = {**node.client_environment(), "HOME": str(tmp_path), "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin"}
+    commands = [
+        line
+        for line in manual_section("Rights for people").replace("\\\n", " ").splitlines()
+        if line.startswith("    ")
+    ]
+    environment = {
+        **node.client_environment(),
+        "HOME": str(tmp_path),
+        "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
+    }
     # The shared node may have these names already.
     suffix = new_name("")
     for command in commands:
         command = re.sub(r"-name (developers|ann)\b", rf"-name \g<1>{suffix}", command)
-        done = subprocess.run(["bash", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+        done = subprocess.run(
+            ["bash", "-c", command],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
         assert done.returncode == 0, f"{command}\n{done.stderr}"
     ann = Identity(node, "", json.loads(done.stdout)["AccessKey"]).sm
     own = ann.create_secret(Name=new_name("dev/"), SecretString="x")
     other = sm.create_secret(Name=new_name("prod/"), SecretString="x")
-    assert [outcome(call, SecretId=one["ARN"]) for one in (own, other) for call in (ann.describe_secret, ann.get_secret_value)] == [
-        "ok", "ok", "ok", DENIED]
+    assert [
+        outcome(call, SecretId=one["ARN"])
+        for one in (own, other)
+        for call in (ann.describe_secret, ann.get_secret_value)
+    ] == ["ok", "ok", "ok", DENIED]
 
 
 def test_deny_all_overrides_administrator_access(node, secret):
-    assert outcome(user_with_policies(node, "AdministratorAccess", "AWSDenyAll").sm.describe_secret, SecretId=secret["ARN"]) == DENIED
+    assert (
+        outcome(
+            user_with_policies(node, "AdministratorAccess", "AWSDenyAll").sm.describe_secret, SecretId=secret["ARN"]
+        )
+        == DENIED
+    )
 
 
 def test_new_policies_require_a_completed_upgrade(make_node, last_release):
@@ -106,16 +149,23 @@ def test_new_policies_require_a_completed_upgrade(make_node, last_release):
     node.kill()
     node.binary = executable()
     iam = node.start(same_port=True).client(service="iam")
-    attachment = {"UserName": user_with_policies(node, "IAMReadOnlyAccess").credentials["UserName"], "PolicyArn": AWS + "ReadOnlyAccess"}
+    attachment = {
+        "UserName": user_with_policies(node, "IAMReadOnlyAccess").credentials["UserName"],
+        "PolicyArn": AWS + "ReadOnlyAccess",
+    }
     words = ["ReadOnlyAccess can be used once the upgrade to release 0.9.0 is complete"]
     with refusal("InvalidInput", containing=words):
         iam.attach_user_policy(**attachment)
     with refusal("InvalidInput", containing=words):
-        iam.create_role(RoleName="r", AssumeRolePolicyDocument=policy(TRUST), PermissionsBoundary=AWS + "ReadOnlyAccess")
+        iam.create_role(
+            RoleName="r", AssumeRolePolicyDocument=policy(TRUST), PermissionsBoundary=AWS + "ReadOnlyAccess"
+        )
     with refusal("MalformedPolicyDocument", containing=words):
         node.client(service="sts").get_federation_token(Name="nn", PolicyArns=[{"arn": AWS + "ReadOnlyAccess"}])
     assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(lambda: outcome(iam.attach_user_policy, **attachment) == "ok", ARRIVES_SECONDS, "the policy to be attached")
+    wait_for(
+        lambda: outcome(iam.attach_user_policy, **attachment) == "ok", ARRIVES_SECONDS, "the policy to be attached"
+    )
 
 
 @LONG
@@ -134,8 +184,16 @@ def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, l
         away.kill()
         away.binary = executable()
         regions.start(away)
-        wait_for(lambda: outcome(iam.attach_user_policy, **attachment) == "ok", 2 * ARRIVES_SECONDS, "the region to report its upgrade")
-        wait_for(lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok", ARRIVES_SECONDS, "the policy to count there")
+        wait_for(
+            lambda: outcome(iam.attach_user_policy, **attachment) == "ok",
+            2 * ARRIVES_SECONDS,
+            "the region to report its upgrade",
+        )
+        wait_for(
+            lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok",
+            ARRIVES_SECONDS,
+            "the policy to count there",
+        )
     finally:
         regions.end()
 
@@ -182,6 +240,10 @@ def test_accounts_using_new_policies_can_be_shared_right_after_pairing(tmp_path,
         regions.operate(away, "add", HOME, "--endpoint", home.options[-1], "--token-file", token, *options)
         regions.operate(home, "accounts", "share", AWAY)
         regions.operate(away, "accounts", "follow", HOME)
-        wait_for(lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok", ARRIVES_SECONDS, "the policy to count there")
+        wait_for(
+            lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok",
+            ARRIVES_SECONDS,
+            "the policy to count there",
+        )
     finally:
         regions.end()

@@ -1,4 +1,5 @@
 """`conclave operator snapshot schedule` and `drill`: scheduled snapshots, and test restores that verify them."""
+
 from __future__ import annotations
 
 import json
@@ -74,17 +75,25 @@ def test_leader_saves_snapshots_and_any_node_can_verify_them(tmp_path: Path) -> 
         drill_report = json.loads(wait_for(lambda: drill(others[1]).stdout, 30, "a restore"))
         assert (drill_report["secrets"], drill_report["values"]) == (5, 6)
         status = schedule(others[0])
-        assert status["proved_at"] >= status["saved_at"] and not {"save_failure", "proof_failure", "node_problem"} & status.keys()
+        assert (
+            status["proved_at"] >= status["saved_at"]
+            and not {"save_failure", "proof_failure", "node_problem"} & status.keys()
+        )
         samples = wait_for(lambda: scrape(others[0]), 10, "metrics")
         assert samples["conclave_snapshot_interval_seconds", ""] == 86_400
-        assert samples["conclave_snapshot_age_seconds", ""] < 60 and samples["conclave_snapshot_proof_age_seconds", ""] < 60
+        assert (
+            samples["conclave_snapshot_age_seconds", ""] < 60
+            and samples["conclave_snapshot_proof_age_seconds", ""] < 60
+        )
 
         file = Path(drill_report["file"])
         for node in [leader, *others]:
             done = conclave("operator", "snapshot", "inspect", file, "--seal-key-file", node.data / "seal.key")
             assert done.returncode == 0, done.stderr
         seal_key = shutil.copy(leader.data / "seal.key", tmp_path)
-        done = conclave("operator", "snapshot", "restore", file, "--data-dir", tmp_path / "restored", "--seal-key-file", seal_key)
+        done = conclave(
+            "operator", "snapshot", "restore", file, "--data-dir", tmp_path / "restored", "--seal-key-file", seal_key
+        )
         assert done.returncode == 0, done.stderr
 
         # Corrupt all of them: a snapshot that was in progress when the schedule changed may now be the newest.
@@ -101,7 +110,9 @@ def test_leader_saves_snapshots_and_any_node_can_verify_them(tmp_path: Path) -> 
             file.write_bytes(content)
         follow(finding)
         wait_for_no_finding(others[0], "backup-unproved")
-        assert {path.name for path in shared.iterdir()} == foreign | {path.name for path in own()}, "a file went or was left that should not"
+        assert {path.name for path in shared.iterdir()} == foreign | {path.name for path in own()}, (
+            "a file went or was left that should not"
+        )
     finally:
         cluster.end()
 
@@ -149,7 +160,9 @@ def test_node_saves_immediately_once_it_has_a_directory(make_node: Callable[...,
     wait_for(lambda: "saved_at" in schedule(node), 30, "a snapshot")
 
 
-def test_schedule_that_never_succeeded_raises_a_critical_finding(make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_schedule_that_never_succeeded_raises_a_critical_finding(
+    make_node: Callable[..., Node], tmp_path: Path
+) -> None:
     node = start_with_directory(make_node(options=WATCHED), tmp_path / "later")
     schedule(node, "--every", "6h")
     finding = wait_for_finding(node, "backup-failing")

@@ -1,4 +1,5 @@
 """The benchmarks import these tests' helpers, but must start on a machine without pytest."""
+
 import os
 import subprocess
 import sys
@@ -15,5 +16,10 @@ def test_the_benchmarks_start_without_pytest():
     # Setting a module to None in sys.modules makes its import fail (Python's reference, "The module cache").
     program = "import runpy, sys; sys.modules['pytest'] = None; runpy.run_module('measure', run_name='__main__')"
     done = subprocess.run(
-        [sys.executable, "-B", "-c", program, "--help"], env={**os.environ, "PYTHONPATH": paths}, capture_output=True, text=True, timeout=60)
+        [sys.executable, "-B", "-c", program, "--help"],
+        env={**os.environ, "PYTHONPATH": paths},
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode == 0 and "--audit" in done.stdout, done.stderr

@@ -1,6 +1,7 @@
 """The Helm chart as rendered by `helm template`, which is also all that Argo CD sees. Tests/Kubernetes tests the
 installation.
 """
+
 from __future__ import annotations
 
 import functools
@@ -23,37 +24,85 @@ pytestmark = pytest.mark.about("kubernetes")
 CHART = REPOSITORY / "Deploy/helm/conclave"
 # If left unescaped, this text would end a YAML string, add a key and make Kubernetes expand a variable.
 ODD = "a\"b'c#{{.x}}:$(POD_NAME)\\"
-KMS = {"keyId": "alias/conclave", "endpoint": "https://kms.example.org:4599", "region": "eu-west-1", "credentialsSecret": "kms", "caConfigMap": "ca"}
+KMS = {
+    "keyId": "alias/conclave",
+    "endpoint": "https://kms.example.org:4599",
+    "region": "eu-west-1",
+    "credentialsSecret": "kms",
+    "caConfigMap": "ca",
+}
 PEERS = [{"ipBlock": {"cidr": "192.0.2.0/24"}}]
 VALUES: dict = {
     "default": {},
     "all": {
-        "image": {"repository": "registry.example.org:5000/conclave", "tag": "1", "pullSecrets": ["pull"]}, "replicas": 5, "account": "000000000042",
-        "region": "eu-west-1", "storage": {"size": "20Gi", "className": "fast"}, "seal": {"kms": KMS}, "trust": {"configMap": "trust"},
+        "image": {"repository": "registry.example.org:5000/conclave", "tag": "1", "pullSecrets": ["pull"]},
+        "replicas": 5,
+        "account": "000000000042",
+        "region": "eu-west-1",
+        "storage": {"size": "20Gi", "className": "fast"},
+        "seal": {"kms": KMS},
+        "trust": {"configMap": "trust"},
         "tls": {"names": ["*.example.org"], "certManager": {"name": "company", "kind": "ClusterIssuer"}},
-        "service": {"type": "LoadBalancer", "annotations": {"a": ODD}}, "ingress": {"host": "a.example.org", "className": "nginx", "tlsSecret": "a"},
+        "service": {"type": "LoadBalancer", "annotations": {"a": ODD}},
+        "ingress": {"host": "a.example.org", "className": "nginx", "tlsSecret": "a"},
         "gateway": {"host": "b.example.org", "parentRefs": [{"name": "edge", "sectionName": "tls"}]},
         "signIn": {
-            "issuer": "https://login.example.org:9443/realm", "clientId": ODD + "\nx: y", "clientSecret": "client", "caConfigMap": "ca",
-            "publicUrl": "https://a.example.org", "allowHosts": ["keys.example.org:9444"], "options": ["--groups-claim=roles"]},
-        "backups": {"every": "1h", "keep": 1000000, "s3": {
-            "url": f"s3://bucket/{ODD}", "auditUrl": "s3://bucket/audit", "endpoint": "https://s3.example.org:8333", "region": "eu-west-1",
-            "caConfigMap": "ca", "roleArn": "arn:aws:iam::123456789012:role/backups", "stsEndpoint": "https://sts.example.org:8334"}},
-        "networkPolicy": {"clients": PEERS, "egress": {"s3": PEERS}, "extraEgress": [{"ports": [{"port": 6514}]}], "extraIngress": [{"from": PEERS}]},
+            "issuer": "https://login.example.org:9443/realm",
+            "clientId": ODD + "\nx: y",
+            "clientSecret": "client",
+            "caConfigMap": "ca",
+            "publicUrl": "https://a.example.org",
+            "allowHosts": ["keys.example.org:9444"],
+            "options": ["--groups-claim=roles"],
+        },
+        "backups": {
+            "every": "1h",
+            "keep": 1000000,
+            "s3": {
+                "url": f"s3://bucket/{ODD}",
+                "auditUrl": "s3://bucket/audit",
+                "endpoint": "https://s3.example.org:8333",
+                "region": "eu-west-1",
+                "caConfigMap": "ca",
+                "roleArn": "arn:aws:iam::123456789012:role/backups",
+                "stsEndpoint": "https://sts.example.org:8334",
+            },
+        },
+        "networkPolicy": {
+            "clients": PEERS,
+            "egress": {"s3": PEERS},
+            "extraEgress": [{"ports": [{"port": 6514}]}],
+            "extraIngress": [{"from": PEERS}],
+        },
         "monitoring": {"serviceMonitor": True, "rules": True, "dashboard": True, "labels": {"release": "prometheus"}},
         "runner": {"enabled": True, "options": ["--python=/opt/python/bin/python"]},
-        "env": [{"name": "CONCLAVE_LOG_LEVEL", "value": "debug"}], "volumes": [{"name": "more", "emptyDir": {}}],
-        "volumeMounts": [{"name": "more", "mountPath": "/more"}], "podAnnotations": {"a": ODD}, "podLabels": {"team": "1"},
-        "serviceAccountAnnotations": {"a": "b"}, "priorityClassName": "high", "spread": "DoNotSchedule", "nodeSelector": {"a": "b"},
-        "tolerations": [{"operator": "Exists"}], "affinity": {"nodeAffinity": {}},
+        "env": [{"name": "CONCLAVE_LOG_LEVEL", "value": "debug"}],
+        "volumes": [{"name": "more", "emptyDir": {}}],
+        "volumeMounts": [{"name": "more", "mountPath": "/more"}],
+        "podAnnotations": {"a": ODD},
+        "podLabels": {"team": "1"},
+        "serviceAccountAnnotations": {"a": "b"},
+        "priorityClassName": "high",
+        "spread": "DoNotSchedule",
+        "nodeSelector": {"a": "b"},
+        "tolerations": [{"operator": "Exists"}],
+        "affinity": {"nodeAffinity": {}},
     },
     "restore": {
-        "seal": {"existingSecret": "mine"}, "tls": {"existingSecret": "certificate"}, "restore": {"from": "s3://bucket/prefix/"},
-        "backups": {"s3": {"credentialsSecret": "s3"}}, "signIn": {"issuer": "https://a.example.org", "clientId": "1", "publicUrl": "https://b"},
+        "seal": {"existingSecret": "mine"},
+        "tls": {"existingSecret": "certificate"},
+        "restore": {"from": "s3://bucket/prefix/"},
+        "backups": {"s3": {"credentialsSecret": "s3"}},
+        "signIn": {"issuer": "https://a.example.org", "clientId": "1", "publicUrl": "https://b"},
     },
     "small": {
-        "replicas": 1, "networkPolicy": {"enabled": False}, "webIdentity": {"enabled": False}, "backups": {"existingClaim": "shared"},
-        "seal": {"kms": KMS}, "restore": {"from": "/mnt/backups/monday"}, "runner": {"enabled": True, "namespace": "n", "createNamespace": False},
+        "replicas": 1,
+        "networkPolicy": {"enabled": False},
+        "webIdentity": {"enabled": False},
+        "backups": {"existingClaim": "shared"},
+        "seal": {"kms": KMS},
+        "restore": {"from": "/mnt/backups/monday"},
+        "runner": {"enabled": True, "namespace": "n", "createNamespace": False},
     },
 }
 # Custom resource kinds, which Kubernetes' built-in schemas do not cover.
@@ -62,13 +111,17 @@ CUSTOM_KINDS = {"Certificate", "TLSRoute", "ServiceMonitor", "PrometheusRule"}
 
 def helm(values: dict, release: str = "conclave", chart: Path = CHART) -> subprocess.CompletedProcess:
     command = [conda(HELM) / "bin/helm", "template", release, chart, "--namespace=conclave", "--values=-"]
-    return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, env={"KUBECONFIG": "/dev/null"})
+    return subprocess.run(
+        command, input=json.dumps(values), capture_output=True, text=True, env={"KUBECONFIG": "/dev/null"}
+    )
 
 
 def render(values: dict, release: str = "conclave", chart: Path = CHART) -> list:
     done = helm(values, release, chart)
     assert done.returncode == 0, done.stderr
-    return [resource for resource in yaml.load_all(done.stdout, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) if resource]
+    return [
+        resource for resource in yaml.load_all(done.stdout, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) if resource
+    ]
 
 
 @functools.cache
@@ -77,7 +130,9 @@ def rendered(name: str) -> list:
 
 
 def one(resources: list, kind: str, name: str = "") -> dict:
-    (found,) = [resource for resource in resources if resource["kind"] == kind and name in ("", resource["metadata"]["name"])]
+    (found,) = [
+        resource for resource in resources if resource["kind"] == kind and name in ("", resource["metadata"]["name"])
+    ]
     return found
 
 
@@ -115,13 +170,25 @@ def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> No
         context = pod(resource)["securityContext"]
         volumes = {volume["name"]: volume for volume in pod(resource)["volumes"]}
         assert context["runAsNonRoot"] and context["seccompProfile"] == {"type": "RuntimeDefault"}
-        assert all(set(volume) <= {"name", "configMap", "emptyDir", "persistentVolumeClaim", "projected", "secret"} for volume in volumes.values())
+        assert all(
+            set(volume) <= {"name", "configMap", "emptyDir", "persistentVolumeClaim", "projected", "secret"}
+            for volume in volumes.values()
+        )
         for container in containers(resource):
             assert container["securityContext"]["capabilities"] == {"drop": ["ALL"]}
             assert container["securityContext"]["allowPrivilegeEscalation"] is False
             assert {mount["name"] for mount in container["volumeMounts"]} <= {"data", *volumes}
-            text = json.dumps([container.get("args"), container.get("env"), steps(rendered(name)) if resource["kind"] == "StatefulSet" else ""])
-            folders = {"/run/conclave/" + rest.replace("\\", "/").replace('"', "/").split("/")[0] for rest in text.split("/run/conclave/")[1:]}
+            text = json.dumps(
+                [
+                    container.get("args"),
+                    container.get("env"),
+                    steps(rendered(name)) if resource["kind"] == "StatefulSet" else "",
+                ]
+            )
+            folders = {
+                "/run/conclave/" + rest.replace("\\", "/").replace('"', "/").split("/")[0]
+                for rest in text.split("/run/conclave/")[1:]
+            }
             assert folders <= {mount["mountPath"] for mount in container["volumeMounts"]}
 
 
@@ -130,35 +197,62 @@ def test_executable_accepts_the_charts_commands_and_settings(name: str) -> None:
     resources = rendered(name)
     first, job, test = (containers(one(resources, kind)) for kind in ("StatefulSet", "Job", "Pod"))
     prepare = first[1]["args"]
-    commands = [first[0]["args"], prepare, prepare[prepare.index("--") + 1:], job[0]["args"], test[0]["args"]]
-    commands += [first[2]["lifecycle"]["preStop"]["exec"]["command"][1:], *(one for step in steps(resources).values() for one in step["commands"])]
+    commands = [first[0]["args"], prepare, prepare[prepare.index("--") + 1 :], job[0]["args"], test[0]["args"]]
+    commands += [
+        first[2]["lifecycle"]["preStop"]["exec"]["command"][1:],
+        *(one for step in steps(resources).values() for one in step["commands"]),
+    ]
     for command in commands:
         # Without a data directory or a plan, each command exits after parsing its arguments. A parse error would give
         # status 64.
         done = subprocess.run([executable(), *command], capture_output=True, text=True, env=plain_environment())
         assert done.returncode == 1, (command, done.stderr)
-    flags = subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True).stdout.replace(",", " ").split()
+    flags = (
+        subprocess.run([executable(), "serve", "--help"], capture_output=True, text=True, check=True)
+        .stdout.replace(",", " ")
+        .split()
+    )
     for variable in set(variables(first[2])) - {"POD_NAME", "CONCLAVE_KUBERNETES"}:
         assert "--" + variable.removeprefix("CONCLAVE_").lower().replace("_", "-") in flags
 
 
 def test_only_the_job_can_create_secrets_and_it_cannot_replace_them() -> None:
     resources = rendered("all")
-    assert not {resource["kind"] for resource in resources} & {"Secret", "PersistentVolumeClaim", "ClusterRole", "ClusterRoleBinding"}
+    assert not {resource["kind"] for resource in resources} & {
+        "Secret",
+        "PersistentVolumeClaim",
+        "ClusterRole",
+        "ClusterRoleBinding",
+    }
     rights = {
-        (subject["name"], verb) for binding in resources if binding["kind"] == "RoleBinding" for subject in binding["subjects"]
-        for rule in one(resources, "Role", binding["roleRef"]["name"])["rules"] if {"secrets", "*"} & set(rule["resources"]) for verb in rule["verbs"]
+        (subject["name"], verb)
+        for binding in resources
+        if binding["kind"] == "RoleBinding"
+        for subject in binding["subjects"]
+        for rule in one(resources, "Role", binding["roleRef"]["name"])["rules"]
+        if {"secrets", "*"} & set(rule["resources"])
+        for verb in rule["verbs"]
     }
     assert rights == {("conclave-bootstrap", "get"), ("conclave-bootstrap", "create")}
-    accounts = {kind: pod(one(resources, kind)).get("serviceAccountName") for kind in ("Job", "StatefulSet", "Pod", "Deployment")}
-    assert accounts == {"Job": "conclave-bootstrap", "StatefulSet": "conclave", "Pod": None, "Deployment": "conclave-runner"}
+    accounts = {
+        kind: pod(one(resources, kind)).get("serviceAccountName")
+        for kind in ("Job", "StatefulSet", "Pod", "Deployment")
+    }
+    assert accounts == {
+        "Job": "conclave-bootstrap",
+        "StatefulSet": "conclave",
+        "Pod": None,
+        "Deployment": "conclave-runner",
+    }
 
 
 def test_rendering_is_deterministic_and_has_no_install_hooks_for_argo_cd() -> None:
     resources = rendered("default")
     assert render({}) == resources
     assert not any("lookup" in path.read_text() for path in (CHART / "templates").iterdir())
-    assert [resource["metadata"].get("annotations", {}).get("helm.sh/hook") for resource in resources].count(None) == len(resources) - 1
+    assert [resource["metadata"].get("annotations", {}).get("helm.sh/hook") for resource in resources].count(
+        None
+    ) == len(resources) - 1
     assert one(resources, "Pod")["metadata"]["annotations"]["helm.sh/hook"] == "test"
     assert "data" not in one(resources, "ConfigMap", "conclave-authority")
     assert "persistentVolumeClaimRetentionPolicy" not in one(resources, "StatefulSet")["spec"]
@@ -193,7 +287,11 @@ def test_job_creates_only_the_keys_that_are_needed() -> None:
 
 def test_each_feature_opens_its_egress() -> None:
     def ports(name: str) -> dict:
-        return {port["port"]: rule.get("to") for rule in one(rendered(name), "NetworkPolicy", "conclave")["spec"]["egress"] for port in rule["ports"]}
+        return {
+            port["port"]: rule.get("to")
+            for rule in one(rendered(name), "NetworkPolicy", "conclave")["spec"]["egress"]
+            for port in rule["ports"]
+        }
 
     assert set(ports("default")) == {8444, 53, 5353, 443, 6443}
     more = {port: peers for port, peers in ports("all").items() if port not in ports("default")}
@@ -202,13 +300,26 @@ def test_each_feature_opens_its_egress() -> None:
 
 def test_network_policies_have_numeric_ports_and_allow_openshifts_dns() -> None:
     """OVN-Kubernetes treats a named port as all ports."""
-    def ports(policy: dict, direction: str) -> set:
-        return {(port["port"], port.get("protocol", "TCP")) for rule in policy["spec"].get(direction, []) for port in rule.get("ports", [])}
 
-    plain = [resource for file in (REPOSITORY / "Deploy/kubernetes").glob("*.yaml") for resource in yaml.safe_load_all(file.read_text())]
+    def ports(policy: dict, direction: str) -> set:
+        return {
+            (port["port"], port.get("protocol", "TCP"))
+            for rule in policy["spec"].get(direction, [])
+            for port in rule.get("ports", [])
+        }
+
+    plain = [
+        resource
+        for file in (REPOSITORY / "Deploy/kubernetes").glob("*.yaml")
+        for resource in yaml.safe_load_all(file.read_text())
+    ]
     for resources in (rendered("all"), plain):
         policies = [resource for resource in resources if resource["kind"] == "NetworkPolicy"]
-        assert all(isinstance(port, int) for policy in policies for port, _ in ports(policy, "ingress") | ports(policy, "egress"))
+        assert all(
+            isinstance(port, int)
+            for policy in policies
+            for port, _ in ports(policy, "ingress") | ports(policy, "egress")
+        )
         policy = one(policies, "NetworkPolicy", "conclave")
         node = pod(one(resources, "StatefulSet"))["containers"][0]
         assert ports(policy, "ingress") == {(port["containerPort"], "TCP") for port in node["ports"]}
@@ -225,14 +336,20 @@ def test_openshift_may_assign_the_user_and_groups() -> None:
 def test_env_replaces_the_charts_variables() -> None:
     """Server-side apply rejects duplicate names, and Kubernetes expands only variables that are defined earlier."""
     given = [
-        {"name": "CONCLAVE_OPS_LISTEN", "value": "[::]:9100"}, {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
-        {"name": "CONCLAVE_LISTEN", "value": "[$(POD_IP)]:8443"}, {"name": "ADMIN_ACCESS_KEY_ID", "value": "0123"},
+        {"name": "CONCLAVE_OPS_LISTEN", "value": "[::]:9100"},
+        {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
+        {"name": "CONCLAVE_LISTEN", "value": "[$(POD_IP)]:8443"},
+        {"name": "ADMIN_ACCESS_KEY_ID", "value": "0123"},
         {"name": "POD_NAME", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.name"}}},
     ]
-    replaced, default = (containers(one(resources, "StatefulSet")) for resources in (render({"env": given}), rendered("default")))
+    replaced, default = (
+        containers(one(resources, "StatefulSet")) for resources in (render({"env": given}), rendered("default"))
+    )
     for container, original in zip(replaced, default):
         kept = [variable for variable in original["env"] if variable["name"] not in variables({"env": given})]
-        assert sorted(container["env"], key=lambda variable: variable["name"]) == sorted(kept + given, key=lambda variable: variable["name"])
+        assert sorted(container["env"], key=lambda variable: variable["name"]) == sorted(
+            kept + given, key=lambda variable: variable["name"]
+        )
         for names in (list(variables(container)), list(variables(original))):
             assert names.index("POD_NAME") < names.index("CONCLAVE_PEER_ADVERTISE")
         assert list(variables(container)).index("POD_IP") < list(variables(container)).index("CONCLAVE_LISTEN")
@@ -245,15 +362,21 @@ def test_env_may_be_null() -> None:
 def test_a_parent_chart_may_switch_the_chart_on_and_off(tmp_path: Path) -> None:
     shutil.copytree(CHART, tmp_path / "charts/conclave")
     dependency = {"name": "conclave", "version": "*", "condition": "conclave.enabled"}
-    (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]}))
-    assert one(render({"conclave": {"enabled": True}}, chart=tmp_path), "StatefulSet") == one(rendered("default"), "StatefulSet")
+    (tmp_path / "Chart.yaml").write_text(
+        json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]})
+    )
+    assert one(render({"conclave": {"enabled": True}}, chart=tmp_path), "StatefulSet") == one(
+        rendered("default"), "StatefulSet"
+    )
     assert render({"conclave": {"enabled": False}}, chart=tmp_path) == []
 
 
 def test_special_characters_in_values_are_escaped() -> None:
     resources = rendered("all")
     assert f"--client-id={ODD}\nx: y" in steps(resources)["sign-in"]["commands"][0]
-    assert variables(containers(one(resources, "StatefulSet"))[2])["CONCLAVE_SNAPSHOT_URL"] == f"s3://bucket/{ODD}".replace("$", "$$")
+    assert variables(containers(one(resources, "StatefulSet"))[2])[
+        "CONCLAVE_SNAPSHOT_URL"
+    ] == f"s3://bucket/{ODD}".replace("$", "$$")
     assert "--keep=1000000" in steps(resources)["backups"]["commands"][0]
     # Unquoted, YAML would read the release name "no" as false.
     assert "false" not in json.dumps([resource["metadata"] for resource in render({}, "no")])
@@ -263,17 +386,29 @@ def test_configmap_digest_cannot_confirm_a_guessed_client_secret() -> None:
     """The ConfigMap, which clients read for the CA, holds a digest of each step's commands and files. So the files must
     include the seal key.
     """
-    assert {"/run/conclave/sign-in/client-secret", "/run/conclave/seal/seal.key"} <= set(steps(rendered("all"))["sign-in"]["files"])
+    assert {"/run/conclave/sign-in/client-secret", "/run/conclave/seal/seal.key"} <= set(
+        steps(rendered("all"))["sign-in"]["files"]
+    )
 
 
 def test_certificate_rules_and_dashboard_are_complete() -> None:
     resources = rendered("all")
-    names = {"conclave.conclave.svc", "conclave-nodes.conclave.svc", "localhost", "a.example.org", "b.example.org", "*.example.org"}
+    names = {
+        "conclave.conclave.svc",
+        "conclave-nodes.conclave.svc",
+        "localhost",
+        "a.example.org",
+        "b.example.org",
+        "*.example.org",
+    }
     assert set(one(resources, "Certificate")["spec"]["dnsNames"]) >= names
     rules = one(resources, "PrometheusRule")
     assert rules["spec"] == yaml.safe_load((REPOSITORY / "Deploy/watch/alerts.yaml").read_text())
     assert rules["metadata"]["labels"]["release"] == "prometheus"
-    assert one(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"] == (REPOSITORY / "Deploy/watch/dashboard.json").read_text()
+    assert (
+        one(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"]
+        == (REPOSITORY / "Deploy/watch/dashboard.json").read_text()
+    )
     monitor = one(resources, "ServiceMonitor")["spec"]
     service = one(resources, "Service", "conclave-nodes")
     assert monitor["selector"]["matchLabels"].items() <= service["metadata"]["labels"].items()
@@ -283,18 +418,36 @@ def test_certificate_rules_and_dashboard_are_complete() -> None:
 
 def test_the_runner_is_off_or_in_its_own_namespace() -> None:
     assert "runner" not in json.dumps(rendered("default"))
-    runner = [resource for resource in rendered("all") if resource["metadata"]["name"] == "conclave-runner" and resource["kind"] != "Namespace"]
-    assert {resource["metadata"]["namespace"] for resource in runner} == {one(rendered("all"), "Namespace")["metadata"]["name"]} != {"conclave"}
+    runner = [
+        resource
+        for resource in rendered("all")
+        if resource["metadata"]["name"] == "conclave-runner" and resource["kind"] != "Namespace"
+    ]
+    assert (
+        {resource["metadata"]["namespace"] for resource in runner}
+        == {one(rendered("all"), "Namespace")["metadata"]["name"]}
+        != {"conclave"}
+    )
 
 
-@pytest.mark.parametrize(("values", "words"), [
-    ({"replicas": 4}, "replicas"), ({"replica": 5}, "replica"), ({"account": 123456789012}, "account"), ({"region": "a\nb"}, "region"),
-    ({"backups": {"s3": {"endpoint": "http://s3"}}}, "endpoint"), ({"backups": {"existingClaim": "a", "s3": {"url": "s3://b"}}}, "not both"),
-    ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"), ({"signIn": {"clientId": "a"}}, "needs all of signIn"),
-    ({"gateway": {"host": "a"}}, "gateway.parentRefs"), ({"runner": {"enabled": True, "namespace": "conclave"}}, "runner.namespace"),
-    ({"podAnnotations": {"conclave/plan": "{}"}}, "conclave/plan"),
-    ({"signIn": VALUES["all"]["signIn"] | {"clientId": "a\u007f"}}, "control character"),
-], ids=lambda part: part if isinstance(part, str) else "")
+@pytest.mark.parametrize(
+    ("values", "words"),
+    [
+        ({"replicas": 4}, "replicas"),
+        ({"replica": 5}, "replica"),
+        ({"account": 123456789012}, "account"),
+        ({"region": "a\nb"}, "region"),
+        ({"backups": {"s3": {"endpoint": "http://s3"}}}, "endpoint"),
+        ({"backups": {"existingClaim": "a", "s3": {"url": "s3://b"}}}, "not both"),
+        ({"seal": {"kms": {"keyId": "a"}}}, "needs all of seal.kms"),
+        ({"signIn": {"clientId": "a"}}, "needs all of signIn"),
+        ({"gateway": {"host": "a"}}, "gateway.parentRefs"),
+        ({"runner": {"enabled": True, "namespace": "conclave"}}, "runner.namespace"),
+        ({"podAnnotations": {"conclave/plan": "{}"}}, "conclave/plan"),
+        ({"signIn": VALUES["all"]["signIn"] | {"clientId": "a\u007f"}}, "control character"),
+    ],
+    ids=lambda part: part if isinstance(part, str) else "",
+)
 def test_invalid_values_are_rejected(values: dict, words: str) -> None:
     done = helm(values)
     assert done.returncode != 0 and words in done.stderr
@@ -311,7 +464,9 @@ def differences(plain: object, chart: object, path: str) -> Iterator[str]:
         for index, item in enumerate(plain):
             if not any(not list(differences(item, other, "")) for other in chart):
                 name = item.get("name", index) if isinstance(item, dict) else index
-                same_name_item = next((other for other in chart if isinstance(other, dict) and other.get("name") == name), None)
+                same_name_item = next(
+                    (other for other in chart if isinstance(other, dict) and other.get("name") == name), None
+                )
                 yield from differences(item, same_name_item, f"{path}.{name}")
     elif plain != chart:
         yield path
@@ -330,10 +485,13 @@ def test_plain_manifests_match_the_chart() -> None:
                     assert plain["spec"][key] == one(resources, "StatefulSet")["spec"][key]
     assert {path.replace(".spec.template.spec", "") for path in found} == {
         # The chart has the namespace at render time, and on scale-down its nodes wait until they are removed.
-        "StatefulSet.containers.conclave.env.POD_NAMESPACE", "StatefulSet.terminationGracePeriodSeconds",
+        "StatefulSet.containers.conclave.env.POD_NAMESPACE",
+        "StatefulSet.terminationGracePeriodSeconds",
         # The chart's runner is in another namespace, and has the CA in its Secret.
-        "Deployment.containers.runner.env.AWS_ENDPOINT_URL.value", "Deployment.containers.runner.env.AWS_CA_BUNDLE.value",
-        "Deployment.containers.runner.volumeMounts.authority", "Deployment.volumes.authority",
+        "Deployment.containers.runner.env.AWS_ENDPOINT_URL.value",
+        "Deployment.containers.runner.env.AWS_CA_BUNDLE.value",
+        "Deployment.containers.runner.volumeMounts.authority",
+        "Deployment.volumes.authority",
     }
 
 

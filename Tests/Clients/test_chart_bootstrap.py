@@ -1,5 +1,7 @@
-"""The Helm chart's bootstrap job, against a mock Kubernetes API server. Tests/Kubernetes covers the full installation.
+"""The Helm chart's bootstrap job, against a mock Kubernetes API server. Tests/Kubernetes covers the full
+installation.
 """
+
 from __future__ import annotations
 
 import base64
@@ -23,8 +25,10 @@ pytestmark = pytest.mark.about("kubernetes")
 
 @contextmanager
 def api_server(credentials: Path, objects: dict[str, dict]) -> Iterator[str]:
-    """Serves `objects`, keyed by last path segment, and writes the server's CA to `credentials`/ca.crt. Yields the URL.
+    """Serves `objects`, keyed by last path segment, and writes the server's CA to `credentials`/ca.crt.
+    Yields the URL.
     """
+
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             body = json.dumps(objects[self.path.rpartition("/")[2]]).encode()
@@ -52,13 +56,26 @@ def test_the_issuer_is_registered_if_the_pods_token_has_several_audiences(own_no
     client = own_node.client_environment()
     (tmp_path / "token").touch(0o600)
     (tmp_path / "token").write_text(provider.token(aud=[provider.url, "k3s"]))
-    key = {name: base64.b64encode(client[name].encode()).decode() for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+    key = {
+        name: base64.b64encode(client[name].encode()).decode()
+        for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+    }
     record = {"metadata": {"resourceVersion": "1"}, "data": {"ca.pem": Path(client["AWS_CA_BUNDLE"]).read_text()}}
     with api_server(tmp_path, {"conclave-authority": record, "seal": {}, "admin": {"data": key}}) as url:
         plan = {"server": url, "credentials": str(tmp_path), "namespace": "conclave", "name": "conclave", "steps": []}
         done = conclave(
-            "kubernetes", "bootstrap", "--nodes=1", "--seal-secret=seal", "--admin-secret=admin", "--register-issuer",
-            "--endpoint-url", client["AWS_ENDPOINT_URL"], "--region", own_node.region, CONCLAVE_KUBERNETES=json.dumps(plan))
+            "kubernetes",
+            "bootstrap",
+            "--nodes=1",
+            "--seal-secret=seal",
+            "--admin-secret=admin",
+            "--register-issuer",
+            "--endpoint-url",
+            client["AWS_ENDPOINT_URL"],
+            "--region",
+            own_node.region,
+            CONCLAVE_KUBERNETES=json.dumps(plan),
+        )
     assert done.returncode == 0, done.stderr
     [registered] = own_node.client(service="iam").list_open_id_connect_providers()["OpenIDConnectProviderList"]
     assert registered["Arn"].endswith(f"oidc-provider/{provider.host}")

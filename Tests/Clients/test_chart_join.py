@@ -1,4 +1,5 @@
 """A node joining the cluster from a pod of the Helm chart. Tests/Kubernetes covers the full installation."""
+
 import json
 
 import pytest
@@ -20,7 +21,13 @@ def test_node_waits_until_the_ca_file_is_mounted(tmp_path, request):
     token.write_text("a.b.c")
     token.chmod(0o600)
     unused_address = f"127.0.0.1:{free_ports(1)[0]}"
-    plan = {"server": f"https://{unused_address}", "credentials": str(tmp_path), "namespace": "conclave", "name": "conclave", "steps": []}
+    plan = {
+        "server": f"https://{unused_address}",
+        "credentials": str(tmp_path),
+        "namespace": "conclave",
+        "name": "conclave",
+        "steps": [],
+    }
     options = ["--join", unused_address, "--join-identity-file", str(token), "--join-authority-file", str(mounted)]
     node.start(options=options, environment={"CONCLAVE_KUBERNETES": json.dumps(plan)}, wait=False)
 

@@ -1,4 +1,5 @@
 """A cluster restarts from three intact disks, after an outage of any length and at different addresses."""
+
 from __future__ import annotations
 
 import ssl
@@ -42,7 +43,9 @@ def start_on_day(day: int, *nodes: Node, wait: bool = True) -> None:
 
 
 def wait_for_log(text: str, *nodes: Node) -> None:
-    wait_for(lambda: all(text in node.log.read_text() for node in nodes), START_SECONDS, f"'{text}' in the logs", every=0.2)
+    wait_for(
+        lambda: all(text in node.log.read_text() for node in nodes), START_SECONDS, f"'{text}' in the logs", every=0.2
+    )
 
 
 def wait_until_all_read(nodes: list[Node], name: str, value: str) -> None:

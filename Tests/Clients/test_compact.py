@@ -1,4 +1,5 @@
 """`conclave operator compact` shrinks the state file of a running node."""
+
 from __future__ import annotations
 
 import json
@@ -19,17 +20,26 @@ def test_the_file_shrinks_under_writes_and_keeps_no_deleted_ciphertext(make_node
     client = node.client()
     names = [f"large/{number}" for number in range(300)]
     for name in names:
-        assert node.call("CreateSecret", {"Name": name, "SecretString": "x" * 65_000, "ClientRequestToken": os.urandom(16).hex()}).status == 200
+        assert (
+            node.call(
+                "CreateSecret", {"Name": name, "SecretString": "x" * 65_000, "ClientRequestToken": os.urandom(16).hex()}
+            ).status
+            == 200
+        )
     client.list_secrets()
     file = StateFile(node.data)
-    ciphertexts = [file.content[row.value_offset + 1_000:row.value_offset + 1_032] for row in file.rows["values"][::10]]
+    ciphertexts = [
+        file.content[row.value_offset + 1_000 : row.value_offset + 1_032] for row in file.rows["values"][::10]
+    ]
     for name in names:
         assert node.call("DeleteSecret", {"SecretId": name, "ForceDeleteWithoutRecovery": True}).status == 200
     advice = findings.wait_for_finding(node, "state-mostly-free", "node 1")
     assert advice["severity"] == "advice" and any(ciphertext in file.path.read_bytes() for ciphertext in ciphertexts)
 
     with ThreadPoolExecutor(1) as pool:
-        compactions = pool.submit(lambda: [conclave("operator", "compact", "--data-dir", node.data, "--format", "json") for _ in range(3)])
+        compactions = pool.submit(
+            lambda: [conclave("operator", "compact", "--data-dir", node.data, "--format", "json") for _ in range(3)]
+        )
         count = 0
         while not compactions.done():
             count += 1

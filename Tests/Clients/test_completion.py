@@ -1,4 +1,5 @@
 """`conclave completion`, tested by pressing Tab in real shells, and suggestions for mistyped commands."""
+
 from __future__ import annotations
 
 import json
@@ -31,7 +32,10 @@ def environment(node: Node) -> dict:
     for name in "prod/payments/db", "prod/payments/key", "prod/web/only", "mail/ana@example.com", "gone":
         root.sm.create_secret(Name=name, SecretString=new_value())
     root.sm.delete_secret(SecretId="gone")
-    key = {"AWS_ACCESS_KEY_ID": root.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": root.credentials["SecretAccessKey"]}
+    key = {
+        "AWS_ACCESS_KEY_ID": root.credentials["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": root.credentials["SecretAccessKey"],
+    }
     return {**node.client_environment(), **key}
 
 
@@ -40,7 +44,9 @@ def terminal(program: str, environment: dict) -> Iterator[int]:
     """Runs an interactive shell on a pseudo-terminal. Yields the descriptor for typing into it."""
     keyboard, screen = pty.openpty()
     command = ["setsid", "--ctty", program, "-i"]
-    shell = subprocess.Popen(command, stdin=screen, stdout=screen, stderr=screen, env=environment, cwd=environment["HOME"])
+    shell = subprocess.Popen(
+        command, stdin=screen, stdout=screen, stderr=screen, env=environment, cwd=environment["HOME"]
+    )
     os.close(screen)
 
     def drain() -> None:
@@ -66,7 +72,14 @@ def test_tab_completes_after_the_installation(shell: str, environment: dict, tmp
     program = shutil.which(shell) or str(conda(shell) / "bin" / shell)
     (tmp_path / "conclave").symlink_to(executable())
     variables = {name: value for name, value in environment.items() if not name.startswith(("XDG_", "ZDOTDIR"))}
-    variables.update(HOME=str(tmp_path), SHELL=program, TERM="xterm", PATH=f"{tmp_path}:{os.environ['PATH']}", EDITOR="true", VISUAL="true")
+    variables.update(
+        HOME=str(tmp_path),
+        SHELL=program,
+        TERM="xterm",
+        PATH=f"{tmp_path}:{os.environ['PATH']}",
+        EDITOR="true",
+        VISUAL="true",
+    )
     subprocess.run(["conclave", "completion"], env=variables, check=True, capture_output=True)
     endpoint_option = f"--endpoint-url {variables['AWS_ENDPOINT_URL']}"
     # An X is typed after the Tab to show whether the shell completed the word and appended a space.
@@ -103,9 +116,17 @@ def test_the_installation_adds_one_line_once(tmp_path: Path) -> None:
     assert done.returncode == 64 and "--install SHELL" in done.stderr
 
 
-@pytest.mark.parametrize("typed, meant", [
-    ("secrte get db", "secret"), ("secrets list", "secret"), ("secret gte db", "secret get"), ("secret hist db", "secret history"),
-    ("get db", "secret get"), ("operator snapshot svae", "operator snapshot save")])
+@pytest.mark.parametrize(
+    "typed, meant",
+    [
+        ("secrte get db", "secret"),
+        ("secrets list", "secret"),
+        ("secret gte db", "secret get"),
+        ("secret hist db", "secret history"),
+        ("get db", "secret get"),
+        ("operator snapshot svae", "operator snapshot save"),
+    ],
+)
 def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
     done = conclave(*typed.split())
     assert done.returncode == 64 and f"Did you mean 'conclave {meant}'" in done.stderr, done.stderr

@@ -1,4 +1,5 @@
 """One pass through the console in Firefox. Tests/Console has the detailed tests, which use Chromium."""
+
 from __future__ import annotations
 
 import os
@@ -27,10 +28,14 @@ FIND_CONTROL_SCRIPT = """const [selector, name] = arguments;
 def loopback_only_preferences(proxy_port: int) -> dict[str, Any]:
     """Preferences that disable DNS and send all non-loopback traffic to a proxy that refuses connections."""
     return {
-        "network.proxy.type": 1, "network.proxy.failover_direct": False, "network.proxy.allow_bypass": False,
+        "network.proxy.type": 1,
+        "network.proxy.failover_direct": False,
+        "network.proxy.allow_bypass": False,
         **{f"network.proxy.{scheme}": "127.0.0.1" for scheme in ("http", "ssl")},
         **{f"network.proxy.{scheme}_port": proxy_port for scheme in ("http", "ssl")},
-        "network.dns.disabled": True, "network.trr.mode": 5, "network.captive-portal-service.enabled": False,
+        "network.dns.disabled": True,
+        "network.trr.mode": 5,
+        "network.captive-portal-service.enabled": False,
         "network.connectivity-service.enabled": False,
     }
 
@@ -40,7 +45,12 @@ class Firefox:
         self.driver = driver
 
     def control(self, selector: str, name: str) -> Any:
-        return wait_for(lambda: self.driver.execute_script(FIND_CONTROL_SCRIPT, selector, name), 30, f"the control {name}", every=0.1)
+        return wait_for(
+            lambda: self.driver.execute_script(FIND_CONTROL_SCRIPT, selector, name),
+            30,
+            f"the control {name}",
+            every=0.1,
+        )
 
     def press(self, name: str) -> None:
         self.control("button, a", name).click()
@@ -49,7 +59,9 @@ class Firefox:
         self.control("input, textarea", label).send_keys(text)
 
     def texts(self, selector: str) -> list[str]:
-        return self.driver.execute_script("return [...document.querySelectorAll(arguments[0])].map(each => each.textContent)", selector)
+        return self.driver.execute_script(
+            "return [...document.querySelectorAll(arguments[0])].map(each => each.textContent)", selector
+        )
 
     def shows(self, selector: str, *texts: str) -> None:
         wait_for(lambda: self.texts(selector) == list(texts), 30, f"the text of {selector}", every=0.1)
@@ -67,7 +79,12 @@ def firefox(tmp_path: Path) -> Iterator[Firefox]:
     options.ignore_local_proxy_environment_variables()
     # An explicit driver path stops selenium from searching for one. MOZ_DISABLE_NONLOCAL_CONNECTIONS makes Firefox exit
     # rather than connect to another machine.
-    environment = {**os.environ, "HOME": str(tmp_path), "TMPDIR": str(tmp_path), "MOZ_DISABLE_NONLOCAL_CONNECTIONS": "1"}
+    environment = {
+        **os.environ,
+        "HOME": str(tmp_path),
+        "TMPDIR": str(tmp_path),
+        "MOZ_DISABLE_NONLOCAL_CONNECTIONS": "1",
+    }
     service = webdriver.FirefoxService(str(geckodriver), env=environment, log_output=str(tmp_path / "geckodriver.log"))
     with socket.socket() as proxy:
         proxy.bind(("127.0.0.1", 0))

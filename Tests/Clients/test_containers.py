@@ -1,6 +1,7 @@
 """Deploy/compose and Deploy/kubernetes, tested without containers: the executable runs with the manifests' arguments
 and settings.
 """
+
 from __future__ import annotations
 
 import json
@@ -30,7 +31,8 @@ pytestmark = pytest.mark.about("kernel", "kubernetes")
 COMPOSE = yaml.safe_load((REPOSITORY / "Deploy/compose/compose.yaml").read_text())["services"]
 KUSTOMIZATION = yaml.safe_load((REPOSITORY / "Deploy/kubernetes/kustomization.yaml").read_text())
 KUBERNETES = [
-    resource for name in ("first-node.yaml", "runner.yaml", "outside.yaml", *KUSTOMIZATION["resources"])
+    resource
+    for name in ("first-node.yaml", "runner.yaml", "outside.yaml", *KUSTOMIZATION["resources"])
     for resource in yaml.safe_load_all((REPOSITORY / "Deploy/kubernetes" / name).read_text())
 ]
 PAGE = (REPOSITORY / "docs/run/containers.md").read_text()
@@ -80,7 +82,14 @@ class Container:
         return [*self.network.through, executable(), *map(self._here, arguments)]
 
     def run(self, *arguments: str) -> str:
-        done = subprocess.run(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            self.command(arguments),
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -89,7 +98,9 @@ class Container:
         self.spawn("serve")
 
     def spawn(self, *arguments: str) -> None:
-        self.process = subprocess.Popen(self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.process = subprocess.Popen(
+            self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        )
 
     def answers(self, path: str) -> bool:
         assert self.process is not None and self.process.poll() is None, "it ended"
@@ -101,8 +112,13 @@ class Container:
 
     def client(self, key: dict, authority: Path) -> object:
         return boto3.client(
-            "secretsmanager", endpoint_url=f"https://{self.address(API)}", region_name="us-east-1", verify=str(authority),
-            aws_access_key_id=key["access_key_id"], aws_secret_access_key=key["secret_access_key"])
+            "secretsmanager",
+            endpoint_url=f"https://{self.address(API)}",
+            region_name="us-east-1",
+            verify=str(authority),
+            aws_access_key_id=key["access_key_id"],
+            aws_secret_access_key=key["secret_access_key"],
+        )
 
 
 @pytest.fixture
@@ -118,7 +134,8 @@ def containers() -> Iterator[list]:
 
 
 def assert_cluster_works(containers: list, key: dict, tmp_path: Path, losses: int = 1) -> None:
-    """Writes a secret on one node, reads it on another, and waits until the cluster tolerates `losses` node failures.
+    """Writes a secret on one node, reads it on another, and waits until the cluster tolerates `losses` node
+    failures.
     """
     authority = tmp_path / "ca.pem"
     authority.write_text(containers[0].run("cluster", "authority"))
@@ -126,7 +143,11 @@ def assert_cluster_works(containers: list, key: dict, tmp_path: Path, losses: in
     value = new_value()
     containers[0].client(key, authority).create_secret(Name=name, SecretString=value)
     assert containers[-1].client(key, authority).get_secret_value(SecretId=name)["SecretString"] == value
-    wait_for(lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses, 60, "all to vote")
+    wait_for(
+        lambda: json.loads(containers[0].run("cluster", "members", "--format", "json"))["tolerated_losses"] == losses,
+        60,
+        "all to vote",
+    )
 
 
 def assert_runner_works(runner: Container, node: Container, host: str, key: dict, tmp_path: Path) -> None:
@@ -168,7 +189,10 @@ def test_compose_file_starts_a_cluster(containers: list, tmp_path: Path) -> None
 
     service = COMPOSE["runner"]
     mounts = {volume.split(":")[1]: tmp_path / volume.split(":")[0] for volume in service["volumes"]}
-    variables = {name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text) for name, text in service["environment"].items()}
+    variables = {
+        name: re.sub(r"\$\{RUNNER_(\w+):-\}", lambda found: key[found[1].lower()], text)
+        for name, text in service["environment"].items()
+    }
     containers.append(Container(network, "runner", mounts, variables))
     containers[-1].spawn(*service["command"])
     assert_runner_works(containers[-1], first, "node-1", key, tmp_path)
@@ -204,7 +228,10 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
             text = variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
             variables[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], text)
         folders = {"data": f"data-{pod}", "identity": f"identity-{pod}"}
-        mounts = {mount["mountPath"]: tmp_path / folders.get(mount["name"], mount["name"]) for mount in manifest["volumeMounts"]}
+        mounts = {
+            mount["mountPath"]: tmp_path / folders.get(mount["name"], mount["name"])
+            for mount in manifest["volumeMounts"]
+        }
         # A new volume is owned by root and writable by the pod's group.
         (tmp_path / f"data-{pod}").mkdir(exist_ok=True)
         (tmp_path / f"data-{pod}").chmod(0o2775)
@@ -216,9 +243,17 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
     audience = identity[0]["serviceAccountToken"]["audience"]
 
     def start(pod: str, uid: str) -> Container:
-        claims = {"namespace": "conclave", "pod": {"name": pod, "uid": uid}, "serviceaccount": {"name": template["serviceAccountName"]}}
+        claims = {
+            "namespace": "conclave",
+            "pod": {"name": pod, "uid": uid},
+            "serviceaccount": {"name": template["serviceAccountName"]},
+        }
         subject = f"system:serviceaccount:conclave:{template['serviceAccountName']}"
-        put(f"identity-{pod}", "token", kubernetes.token(aud=[audience], sub=subject, **{"kubernetes.io": claims}).encode())
+        put(
+            f"identity-{pod}",
+            "token",
+            kubernetes.token(aud=[audience], sub=subject, **{"kubernetes.io": claims}).encode(),
+        )
         node = add(manifest, pod)
         containers.append(node)
         node.start()
@@ -229,7 +264,11 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
             wait_for(lambda path=manifest[probe]["httpGet"]["path"]: node.answers(path), 60, f"{probe} of {node.host}")
 
     def voters() -> list:
-        return [node["id"] for node in json.loads(nodes[0].run("cluster", "members", "--format", "json"))["nodes"] if node["voter"]]
+        return [
+            node["id"]
+            for node in json.loads(nodes[0].run("cluster", "members", "--format", "json"))["nodes"]
+            if node["voter"]
+        ]
 
     put("seal", "seal.key", os.urandom(32))
     job = resources["Job"]["spec"]["template"]["spec"]
@@ -248,7 +287,13 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
     assert_cluster_works(nodes, key, tmp_path)
 
     network.add_alias("conclave", nodes[0].host, API)
-    put("key", "credentials", "[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(**key).encode())
+    put(
+        "key",
+        "credentials",
+        "[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(
+            **key
+        ).encode(),
+    )
     (tmp_path / "work").mkdir()
     (runner,) = resources["Deployment"]["spec"]["template"]["spec"]["containers"]
     containers.append(add(runner, "runner"))
@@ -272,14 +317,20 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
     assert len(voters()) == 5
 
 
-@pytest.mark.parametrize("resource", KUBERNETES, ids=lambda resource: f"{resource['kind']}-{resource['metadata']['name']}")
+@pytest.mark.parametrize(
+    "resource", KUBERNETES, ids=lambda resource: f"{resource['kind']}-{resource['metadata']['name']}"
+)
 def test_manifests_match_kubernetes_schemas(resource: dict) -> None:
     kubernetes_validate.validate(resource, kubernetes_validate.latest_version(), strict=True)
 
 
 def test_manifests_use_the_image_of_this_release() -> None:
     version = subprocess.run([executable(), "--version"], capture_output=True, text=True, check=True).stdout.strip()
-    manifests = [path.read_text() for folder in ("compose", "kubernetes") for path in (REPOSITORY / "Deploy" / folder).glob("*.yaml")]
+    manifests = [
+        path.read_text()
+        for folder in ("compose", "kubernetes")
+        for path in (REPOSITORY / "Deploy" / folder).glob("*.yaml")
+    ]
     named = {name for text in manifests for name in re.findall(r"(?<!/)\bconclave(?:-runner)?:\d[\w.]*", text)}
     changed = {f"{image['newName']}:{image['newTag']}" for image in KUSTOMIZATION["images"]}
     assert named == changed == {f"conclave:{version}", f"conclave-runner:{version}"}

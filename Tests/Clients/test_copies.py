@@ -1,6 +1,7 @@
 """A restored copy has no access to the original cluster: sessions and rotations after a restore, and what `rotate-keys`
 invalidates in an old snapshot.
 """
+
 from __future__ import annotations
 
 import json
@@ -67,7 +68,9 @@ def session(node: Node, seconds: int = HOUR) -> dict:
 
 def make_admin_role(node: Node) -> str:
     iam = node.client(service="iam")
-    role = iam.create_role(RoleName="admin", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": node.account}))["Role"]["Arn"]
+    role = iam.create_role(
+        RoleName="admin", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": node.account})
+    )["Role"]["Arn"]
     iam.put_role_policy(RoleName="admin", PolicyName="all", PolicyDocument=document("*", Resource="*"))
     return role
 
@@ -78,11 +81,17 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
     """
     iam = copy.client(service="iam")
     provider = IdentityProvider(copy.directory, "provider.example.org")
-    arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
+    arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])[
+        "OpenIDConnectProviderArn"
+    ]
     operate(copy, "access", "provider-keys", arn, provider.key_set)
-    iam.update_assume_role_policy(RoleName="admin", PolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": arn}))
+    iam.update_assume_role_policy(
+        RoleName="admin", PolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": arn})
+    )
     sts = copy.client(service="sts")
-    return sts.assume_role_with_web_identity(RoleArn=role, RoleSessionName="copy", WebIdentityToken=provider.token())["Credentials"]
+    return sts.assume_role_with_web_identity(RoleArn=role, RoleSessionName="copy", WebIdentityToken=provider.token())[
+        "Credentials"
+    ]
 
 
 # -- sessions
@@ -111,7 +120,10 @@ def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, 
     joiner = Node(copy.directory / "joiner")
     joiner.secret_access_key = copy.secret_access_key
     snapshot.copies.append(joiner)
-    joiner.start(options=["--join", copy.peer_address], environment={"CONCLAVE_JOIN_TOKEN": operate(copy, "cluster", "token", "create").strip()})
+    joiner.start(
+        options=["--join", copy.peer_address],
+        environment={"CONCLAVE_JOIN_TOKEN": operate(copy, "cluster", "token", "create").strip()},
+    )
     assert is_accepted(joiner, copy_sessions[0]) and not is_accepted(joiner, before)
     assert status(executable(), joiner)["rotations_paused"]
 
@@ -132,7 +144,12 @@ def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(make
     assert "sessions under the old keys have ended" in operate(production, "operator", "rotate-keys", "--end-sessions")
 
     for _ in ("at once", "after a restart"):
-        for credentials in (by_commands, by_keyring, session(copy), snapshot.root_session(now, now + HOUR, key_number=2)):
+        for credentials in (
+            by_commands,
+            by_keyring,
+            session(copy),
+            snapshot.root_session(now, now + HOUR, key_number=2),
+        ):
             assert not is_accepted(production, credentials)
         assert is_accepted(production, session(production))
         production.kill()
@@ -156,7 +173,12 @@ def test_old_session_key_accepts_only_sessions_it_could_have_signed(make_node, s
     assert is_accepted(node, snapshot.root_session(now, now + HOUR))
     assert not is_accepted(node, snapshot.root_session(now, now + 37 * HOUR))
     assert not is_accepted(node, snapshot.root_session(now + HOUR, now + 2 * HOUR))
-    wait_for(lambda: len(audit.records(node, "--action", "SessionKeyReplaced")) == 2, START_SECONDS, "both records", every=0.2)
+    wait_for(
+        lambda: len(audit.records(node, "--action", "SessionKeyReplaced")) == 2,
+        START_SECONDS,
+        "both records",
+        every=0.2,
+    )
 
 
 @LONG
@@ -170,7 +192,12 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
         down.kill()
         operate(watcher, "operator", "rotate-keys", "--end-sessions", "--no-wait")
         down.start(same_port=True)
-        wait_for(lambda: read_status(watcher.data)["keys"]["phase"] == "idle", 2 * START_SECONDS, "the rotation to end", every=0.2)
+        wait_for(
+            lambda: read_status(watcher.data)["keys"]["phase"] == "idle",
+            2 * START_SECONDS,
+            "the rotation to end",
+            every=0.2,
+        )
         new = session(down)
         cluster.join()
         assert [(is_accepted(node, old), is_accepted(node, new)) for node in cluster.nodes] == [(False, True)] * 4
@@ -216,7 +243,9 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     functions = {name: register(original) for name in ("claimed", "waiting", "scheduled")}
     for name, function in functions.items():
         client.create_secret(Name=name, SecretString=new_value())
-        client.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"ScheduleExpression": "rate(5 seconds)"})
+        client.rotate_secret(
+            SecretId=name, RotationLambdaARN=function, RotationRules={"ScheduleExpression": "rate(5 seconds)"}
+        )
     assert receive(original, functions["claimed"], receipt=receipt)
     value = new_value()
     for _ in STEPS:
@@ -228,14 +257,23 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert "conclave rotation resume --data-dir" in snapshot.restore_output
     wait_for(lambda: "conclave rotation resume" in copy.log.read_text(), START_SECONDS, "the leader to say so")
     # Wait until the original starts its next rotation. By then the copy's leader has also checked the schedule.
-    wait_for(lambda: rotation(original, "scheduled")["State"] == "waiting", START_SECONDS, "the schedule to come due", every=0.2)
+    wait_for(
+        lambda: rotation(original, "scheduled")["State"] == "waiting",
+        START_SECONDS,
+        "the schedule to come due",
+        every=0.2,
+    )
     assert not receive(copy, functions["scheduled"], wait=2)
     assert rotation(copy, "scheduled")["Events"] == restored["Events"]
     assert not receive(copy, functions["waiting"]) and not receive(copy, functions["claimed"], receipt=receipt)
     with refusal("ResourceConflictException", status=409):
         copy.client(service="lambda").invoke(FunctionName=functions["waiting"], InvocationType="Event")
     assert b"conclave rotation resume" in ask(copy, "TestRotation", SecretId="scheduled").body
-    for result in (command(copy, "rotation", "list"), command(copy, "rotation", "show", "waiting"), run(copy, "cluster", "status")):
+    for result in (
+        command(copy, "rotation", "list"),
+        command(copy, "rotation", "show", "waiting"),
+        run(copy, "cluster", "status"),
+    ):
         assert result.returncode == 0 and "conclave rotation resume" in result.stdout
     assert json.loads(ask(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
     assert audit.metrics(copy)["conclave_rotations_paused"] == 1

@@ -1,4 +1,6 @@
 """`credential_process` and the container endpoint as credential sources for `secret`, `run` and `render`."""
+
+# ruff: noqa: F811
 from __future__ import annotations
 
 import shlex
@@ -14,7 +16,7 @@ pytestmark = pytest.mark.about("everyday", "agent")
 
 
 class Home:
-    def __init__(self, folder, cluster):  # noqa: F811
+    def __init__(self, folder, cluster):
         (folder / ".aws").mkdir()
         self.folder = folder
         self.environment = plain_environment(HOME=str(folder), **cluster.environment)
@@ -27,7 +29,14 @@ class Home:
 
     def attempt(self, *words, **variables):
         command = [executable(), *(words or ("secret", "get", "x"))]
-        done = subprocess.run(command, env=self.environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30)
+        done = subprocess.run(
+            command,
+            env=self.environment | variables,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=30,
+        )
         assert "s3cr3t" not in done.stderr
         return done
 
@@ -43,21 +52,27 @@ class Home:
 
 
 @pytest.fixture
-def home(tmp_path, cluster):  # noqa: F811
+def home(tmp_path, cluster):
     return Home(tmp_path, cluster)
 
 
 @pytest.fixture
-def process_setting(pod):  # noqa: F811
+def process_setting(pod):
     token = pod["AWS_WEB_IDENTITY_TOKEN_FILE"]
-    return f"credential_process = '{executable()}' agent credentials --role-arn {ROLE} --web-identity-token-file \"{token}\"\n"
+    return (
+        f"credential_process = '{executable()}' agent credentials --role-arn {ROLE} "
+        f'--web-identity-token-file "{token}"\n'
+    )
 
 
-def test_agent_serves_as_the_container_endpoint(home, start, pod):  # noqa: F811
+def test_agent_serves_as_the_container_endpoint(home, start, pod):
     agent = start(pod)
     lines = agent.lines
     assert home.output(**lines) == home.output(**lines, HOME="") == "v4lue"
-    assert home.output("run", "--env", "A=x", "--", "sh", "-c", "printf %s $A$AWS_CONTAINER_CREDENTIALS_FULL_URI", **lines) == "v4lue"
+    assert (
+        home.output("run", "--env", "A=x", "--", "sh", "-c", "printf %s $A$AWS_CONTAINER_CREDENTIALS_FULL_URI", **lines)
+        == "v4lue"
+    )
     url = {"AWS_CONTAINER_CREDENTIALS_FULL_URI": lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"]}
     assert home.output(**url, AWS_CONTAINER_AUTHORIZATION_TOKEN=agent.token_file.read_text()) == "v4lue"
     assert "check AWS_CONTAINER_AUTHORIZATION_TOKEN" in home.refusal(**url, AWS_CONTAINER_AUTHORIZATION_TOKEN="s3cr3t")
@@ -66,27 +81,47 @@ def test_agent_serves_as_the_container_endpoint(home, start, pod):  # noqa: F811
     assert ".aws/credentials" in home.refusal("agent", "credentials", **lines)
 
 
-def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(home, process_setting, cluster, start, pod):  # noqa: F811
+def test_credential_process_ranks_below_keys_and_above_the_container_endpoint(
+    home, process_setting, cluster, start, pod
+):
     lines = start(pod).lines
     home.write("config", "[default]\n" + process_setting)
     assert home.output(**lines) == "v4lue" and cluster.sessions == 2
     assert ".aws/credentials" in home.refusal("agent", "credentials")
-    home.write("credentials", "[default]\naws_access_key_id = ASIA2\naws_secret_access_key = x\naws_session_token = t0k3n/2+=\n")
+    home.write(
+        "credentials",
+        "[default]\naws_access_key_id = ASIA2\naws_secret_access_key = x\naws_session_token = t0k3n/2+=\n",
+    )
     assert home.output(**lines) == "v4lue" and cluster.sessions == 2
 
 
-def test_profile_with_credential_process_selects_the_cluster(home, process_setting, cluster):  # noqa: F811
+def test_profile_with_credential_process_selects_the_cluster(home, process_setting, cluster):
     settings = {name.removeprefix("AWS_").lower(): home.environment.pop(name) for name in cluster.environment}
     flags = "".join(f" --{name.replace('_', '-')} {value}" for name, value in settings.items())
-    home.write("config", f"[profile app]\n{process_setting.strip()}{flags}\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
+    home.write(
+        "config",
+        f"[profile app]\n{process_setting.strip()}{flags}\n"
+        + "".join(f"{name} = {value}\n" for name, value in settings.items()),
+    )
     assert home.output("secret", "get", "x", "--profile", "app") == "v4lue"
 
 
-def test_credential_process_renews_credentials_under_run_restart(home, process_setting, cluster):  # noqa: F811
+def test_credential_process_renews_credentials_under_run_restart(home, process_setting, cluster):
     cluster.lifetime = 30
     home.write("config", "[default]\n" + process_setting)
     seen = home.folder / "seen"
-    words = ["run", "--restart", "--refresh-seconds", "1", "--env", "A=x", "--", "sh", "-c", f"printf %s $A > {seen}; exec sleep 60"]
+    words = [
+        "run",
+        "--restart",
+        "--refresh-seconds",
+        "1",
+        "--env",
+        "A=x",
+        "--",
+        "sh",
+        "-c",
+        f"printf %s $A > {seen}; exec sleep 60",
+    ]
     with subprocess.Popen([executable(), *words], env=home.environment, stdin=subprocess.DEVNULL) as running:
         try:
             wait_for(lambda: seen.exists() and seen.read_text() == "v4lue", 20, "the first value")
@@ -101,19 +136,28 @@ def test_credential_process_renews_credentials_under_run_restart(home, process_s
 KEY = '"AccessKeyId": "A", "SecretAccessKey": "s3cr3t"'
 
 
-@pytest.mark.parametrize(("line", "sentence"), [
-    ("credential_process = sh -c 'echo s3cr3t; echo s3cr3t >&2; exit 3'", "ended with status 3"),
-    ("credential_process = echo s3cr3t", "no JSON object"),
-    ("credential_process = yes s3cr3t", "more than 64 KiB"),
-    ("credential_process = /no/such/program s3cr3t", "missing or not executable"),
-    ("credential_process = echo 's3cr3t", "quotes"),
-    (f"""credential_process = echo '{{"Version": 2, {KEY}}}'""", "Version 1"),
-    (f"""credential_process = echo '{{"Version": 1, {KEY}, "Expiration": "2020-01-01T00:00:00.5+01:00"}}'""", "expired"),
-    (f"""credential_process = echo '{{"Version": 1, {KEY}, "Expiration": "s3cr3t"}}'""", "RFC 3339"),
-    ("credential_process = CONCLAVE secret get x", "ended with status 1"),
-    ("sso_session = work", "has sso_session, which"),
-    (f"role_arn = {ROLE}", "credential_process = aws configure export-credentials --format process --profile default"),
-])
+@pytest.mark.parametrize(
+    ("line", "sentence"),
+    [
+        ("credential_process = sh -c 'echo s3cr3t; echo s3cr3t >&2; exit 3'", "ended with status 3"),
+        ("credential_process = echo s3cr3t", "no JSON object"),
+        ("credential_process = yes s3cr3t", "more than 64 KiB"),
+        ("credential_process = /no/such/program s3cr3t", "missing or not executable"),
+        ("credential_process = echo 's3cr3t", "quotes"),
+        (f"""credential_process = echo '{{"Version": 2, {KEY}}}'""", "Version 1"),
+        (
+            f"""credential_process = echo '{{"Version": 1, {KEY}, "Expiration": "2020-01-01T00:00:00.5+01:00"}}'""",
+            "expired",
+        ),
+        (f"""credential_process = echo '{{"Version": 1, {KEY}, "Expiration": "s3cr3t"}}'""", "RFC 3339"),
+        ("credential_process = CONCLAVE secret get x", "ended with status 1"),
+        ("sso_session = work", "has sso_session, which"),
+        (
+            f"role_arn = {ROLE}",
+            "credential_process = aws configure export-credentials --format process --profile default",
+        ),
+    ],
+)
 def test_invalid_profile_gets_a_one_line_error(home, line, sentence):
     home.write("config", f"[default]\n{line.replace('CONCLAVE', shlex.quote(executable()))}\n")
     assert sentence in home.refusal()

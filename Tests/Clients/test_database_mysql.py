@@ -1,4 +1,5 @@
 """How database rotation handles the privileges and settings of MariaDB and MySQL accounts."""
+
 from __future__ import annotations
 
 import re
@@ -30,7 +31,12 @@ class MariaDBWithPlugins(MariaDB):
 
     def server(self, tls: bool) -> list:
         plugins = unpacked("mariadb-server") / "usr/lib/mysql/plugin"
-        return [*super().server(tls), f"--plugin-dir={plugins}", "--plugin-load-add=auth_ed25519", "--plugin-load-add=password_reuse_check"]
+        return [
+            *super().server(tls),
+            f"--plugin-dir={plugins}",
+            "--plugin-load-add=auth_ed25519",
+            "--plugin-load-add=password_reuse_check",
+        ]
 
 
 @pytest.fixture(scope="module")
@@ -50,7 +56,9 @@ def database(request: pytest.FixtureRequest, started: dict) -> Database:
 
 def new_role(database: Database) -> str:
     role = f"r{secrets.token_hex(4)}"
-    database.sql(f"CREATE ROLE {role}", f"GRANT {role} TO keeper WITH ADMIN OPTION", f"GRANT INSERT ON shop.orders TO {role}")
+    database.sql(
+        f"CREATE ROLE {role}", f"GRANT {role} TO keeper WITH ADMIN OPTION", f"GRANT INSERT ON shop.orders TO {role}"
+    )
     return role
 
 
@@ -58,21 +66,34 @@ def definition(database: Database, login: Login) -> list:
     """Returns the account's definition and grants, without the user name and password hashes."""
     user = login["username"]
     lines = [line for (line,) in database.sql(f"SHOW CREATE USER {user}") + database.sql(f"SHOW GRANTS FOR {user}")]
-    return sorted(re.sub(r"(AS|USING|PASSWORD) '(?:[^'\\]|\\.)*'", "", line.replace(user, ""), flags=re.S) for line in lines)
+    return sorted(
+        re.sub(r"(AS|USING|PASSWORD) '(?:[^'\\]|\\.)*'", "", line.replace(user, ""), flags=re.S) for line in lines
+    )
 
 
 def set_auth_methods(database: Database, login: Login, methods: str) -> None:
-    database.sql(f"ALTER USER {login['username']} IDENTIFIED VIA " + methods.replace("?", f"USING PASSWORD('{login['password']}')"))
+    database.sql(
+        f"ALTER USER {login['username']} IDENTIFIED VIA "
+        + methods.replace("?", f"USING PASSWORD('{login['password']}')")
+    )
 
 
 def changes(database: Database, user: str) -> list[str]:
     role = new_role(database)
     is_mariadb = database.engine == "mariadb"
-    own = "WITH MAX_STATEMENT_TIME 2.5" if is_mariadb else "PASSWORD HISTORY 2 PASSWORD REQUIRE CURRENT FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1"
+    own = (
+        "WITH MAX_STATEMENT_TIME 2.5"
+        if is_mariadb
+        else "PASSWORD HISTORY 2 PASSWORD REQUIRE CURRENT FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1"
+    )
     return [
-        f"ALTER USER {user} REQUIRE SSL WITH MAX_USER_CONNECTIONS 7 MAX_QUERIES_PER_HOUR 9000 PASSWORD EXPIRE INTERVAL 90 DAY",
-        f"ALTER USER {user} {own}", f"GRANT {role} TO {user} WITH ADMIN OPTION", f"SET DEFAULT ROLE {role} {'FOR' if is_mariadb else 'TO'} {user}",
-        f"GRANT UPDATE (item), DELETE ON shop.orders TO {user}", f"GRANT CREATE VIEW, LOCK TABLES ON shop.* TO {user} WITH GRANT OPTION",
+        f"ALTER USER {user} REQUIRE SSL WITH MAX_USER_CONNECTIONS 7 "
+        "MAX_QUERIES_PER_HOUR 9000 PASSWORD EXPIRE INTERVAL 90 DAY",
+        f"ALTER USER {user} {own}",
+        f"GRANT {role} TO {user} WITH ADMIN OPTION",
+        f"SET DEFAULT ROLE {role} {'FOR' if is_mariadb else 'TO'} {user}",
+        f"GRANT UPDATE (item), DELETE ON shop.orders TO {user}",
+        f"GRANT CREATE VIEW, LOCK TABLES ON shop.* TO {user} WITH GRANT OPTION",
     ]
 
 
@@ -96,7 +117,9 @@ def test_clone_loses_what_the_original_does_not_have(database: Database) -> None
     user = current["username"]
     clone = rotate(database, PAIR, current)["username"]
     database.sql(*changes(database, clone), f"GRANT ALL ON shop.orders TO {clone}")
-    assert definition(database, rotate(database, PAIR, current, f"removes from '{clone}' what '{user}' lacks")) == definition(database, current)
+    assert definition(
+        database, rotate(database, PAIR, current, f"removes from '{clone}' what '{user}' lacks")
+    ) == definition(database, current)
 
 
 @ON_BOTH
@@ -122,8 +145,13 @@ def test_locked_clone_stays_locked(database: Database) -> None:
 def test_grants_on_dropped_objects_are_skipped(database: Database) -> None:
     current = database.new_user()
     database.sql(
-        "CREATE TABLE shop.gone (a int)", "CREATE TABLE shop.narrow (a int, b int)", f"GRANT SELECT ON shop.gone TO {current['username']}",
-        f"GRANT SELECT (a, b) ON shop.narrow TO {current['username']}", "DROP TABLE shop.gone", "ALTER TABLE shop.narrow DROP b")
+        "CREATE TABLE shop.gone (a int)",
+        "CREATE TABLE shop.narrow (a int, b int)",
+        f"GRANT SELECT ON shop.gone TO {current['username']}",
+        f"GRANT SELECT (a, b) ON shop.narrow TO {current['username']}",
+        "DROP TABLE shop.gone",
+        "ALTER TABLE shop.narrow DROP b",
+    )
     current = rotate(database, PAIR, current, "does not get grants on what no longer exists")
     assert database.sql("SELECT a FROM narrow", login=current) == []
     assert database.accepts(rotate(database, PAIR, current))
@@ -131,12 +159,18 @@ def test_grants_on_dropped_objects_are_skipped(database: Database) -> None:
 
 @ON_BOTH
 @pytest.mark.parametrize(("privileges", "revoked"), [("CREATE, DROP, SELECT, INSERT", "CREATE"), ("ALL", "INSERT")])
-def test_grant_on_a_missing_table_is_copied_if_the_user_may_create_it(database: Database, privileges: str, revoked: str) -> None:
+def test_grant_on_a_missing_table_is_copied_if_the_user_may_create_it(
+    database: Database, privileges: str, revoked: str
+) -> None:
     current = database.new_user()
     user = current["username"]
     database.sql(f"GRANT {privileges} ON shop.staging TO {user}")
     # The current user is first the original, then the clone, then the original again.
-    for change in ("DO 0", f"GRANT CREATE ON shop.staging TO {user}_clone WITH GRANT OPTION", f"REVOKE {revoked} ON shop.staging FROM {user}"):
+    for change in (
+        "DO 0",
+        f"GRANT CREATE ON shop.staging TO {user}_clone WITH GRANT OPTION",
+        f"REVOKE {revoked} ON shop.staging FROM {user}",
+    ):
         database.sql(change)
         wanted = definition(database, current)
         output = ask(database, "check", PAIR, current)
@@ -167,7 +201,9 @@ def test_same_user_name_on_several_hosts_is_refused_or_reported(database: Databa
 def test_an_expired_password_is_replaced(database: Database) -> None:
     first = database.new_user()
     database.sql(f"ALTER USER {first['username']} PASSWORD EXPIRE")
-    assert "has expired" in ask(database, "check", "single", first) and "has expired" in ask(database, "check", PAIR, first)
+    assert "has expired" in ask(database, "check", "single", first) and "has expired" in ask(
+        database, "check", PAIR, first
+    )
     current = rotate(database, "single", first)
     assert database.accepts(current) and not database.accepts(first) and not database.has_logged(current)
     clone = rotate(database, PAIR, current)
@@ -181,8 +217,10 @@ def test_retry_is_refused_if_another_account_shares_the_expired_password(databas
     user = current["username"]
     pending = next_login(current, "single")
     database.sql(
-        f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'", f"GRANT SELECT ON mysql.user TO {user}",
-        f"ALTER USER {user} PASSWORD EXPIRE")
+        f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'",
+        f"GRANT SELECT ON mysql.user TO {user}",
+        f"ALTER USER {user} PASSWORD EXPIRE",
+    )
     for action in ("set", "set", "check"):
         assert f"would keep working for '{user}'@'10.%'" in ask(database, action, "single", current, pending)
     database.sql(f"DROP USER {user}@'10.%'")
@@ -195,7 +233,9 @@ def test_expired_new_password_fails_the_test_step_until_set_again(database: Data
     current = database.new_user()
     pending = rotate(database, users, current)
     database.sql(f"ALTER USER {pending['username']} PASSWORD EXPIRE")
-    assert ask(database, "test", users, current, pending).startswith("Login failed: the password of AWSPENDING has expired")
+    assert ask(database, "test", users, current, pending).startswith(
+        "Login failed: the password of AWSPENDING has expired"
+    )
     assert without_notes(ask(database, "set", users, current, pending)) == SET
     assert ask(database, "test", users, current, pending) == WORKS and database.accepts(pending)
 
@@ -207,7 +247,11 @@ def test_password_lifetime_is_copied_even_if_the_password_expired(database: Data
     current = database.new_user()
     user = current["username"]
     clone = rotate(database, PAIR, current)["username"]
-    database.sql(f"ALTER USER {user} PASSWORD EXPIRE {own}", f"ALTER USER {clone} PASSWORD EXPIRE {others}", f"ALTER USER {clone} PASSWORD EXPIRE")
+    database.sql(
+        f"ALTER USER {user} PASSWORD EXPIRE {own}",
+        f"ALTER USER {clone} PASSWORD EXPIRE {others}",
+        f"ALTER USER {clone} PASSWORD EXPIRE",
+    )
     assert definition(database, rotate(database, PAIR, current)) == definition(database, current)
 
 
@@ -243,7 +287,9 @@ def test_rotation_works_with_mariadb_auth_plugins() -> None:
     with serving(MariaDBWithPlugins) as database:
         current = database.new_user()
         pending = next_login(rotate(database, PAIR, current), PAIR).but(username=f"{current['username']}_clone")
-        assert [ask(database, "set", PAIR, current, pending) for _ in range(2)] == [SET, SET], "a retry, where reuse is forbidden"
+        assert [ask(database, "set", PAIR, current, pending) for _ in range(2)] == [SET, SET], (
+            "a retry, where reuse is forbidden"
+        )
         database.sql("UNINSTALL PLUGIN password_reuse_check")
         assert_all_old_passwords_stop_working(database, "ed25519 ? OR mysql_native_password ?")
         current = database.new_user()
@@ -255,7 +301,9 @@ def test_rotation_works_with_mariadb_auth_plugins() -> None:
 
 
 @ON_MARIADB
-@pytest.mark.parametrize("methods", ["unix_socket OR mysql_native_password ?", "mysql_native_password ? OR unix_socket"])
+@pytest.mark.parametrize(
+    "methods", ["unix_socket OR mysql_native_password ?", "mysql_native_password ? OR unix_socket"]
+)
 def test_passwordless_auth_method_is_kept(database: Database, methods: str) -> None:
     current = database.new_user()
     set_auth_methods(database, current, methods)
@@ -273,10 +321,15 @@ def test_retained_password_is_discarded_or_reported(database: Database) -> None:
         return renewed
 
     first = database.new_user()
-    current = rotate(database, "single", retaining(first), "unknown whether an old password survives as a retained second password")
+    current = rotate(
+        database, "single", retaining(first), "unknown whether an old password survives as a retained second password"
+    )
     database.sql(f"GRANT SELECT ON mysql.user TO {first['username']}")
     assert_fails(database, "single", current, "has a retained second password")
-    database.sql(f"REVOKE SELECT ON mysql.user FROM {first['username']}", f"GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO {first['username']}")
+    database.sql(
+        f"REVOKE SELECT ON mysql.user FROM {first['username']}",
+        f"GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO {first['username']}",
+    )
     rotate(database, "single", current)
     assert not database.accepts(first) and not database.accepts(current)
 
@@ -292,9 +345,13 @@ def test_a_failing_rotation_locks_nobody_out(database: Database) -> None:
     current = rotate(database, PAIR, first)
     pending = next_login(current, PAIR)
     wrong_admin = database.administrator.but(password=new_value())
-    assert ask(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith("Login failed: the administrator")
+    assert ask(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith(
+        "Login failed: the administrator"
+    )
     assert database.accepts(first)
-    assert [without_notes(ask(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], "a retry, where reuse is forbidden"
+    assert [without_notes(ask(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], (
+        "a retry, where reuse is forbidden"
+    )
     assert database.accepts(pending)
 
 
@@ -303,8 +360,12 @@ def test_partial_revokes_are_copied(database: Database) -> None:
     current = database.new_user()
     user = current["username"]
     database.sql(
-        "SET GLOBAL partial_revokes = 1", "GRANT INSERT, BACKUP_ADMIN ON *.* TO keeper WITH GRANT OPTION",
-        f"GRANT INSERT, BACKUP_ADMIN ON *.* TO {user}", f"REVOKE INSERT ON mysql.* FROM {user}", f"ALTER USER {user} COMMENT 'it''s REQUIRE ours'")
+        "SET GLOBAL partial_revokes = 1",
+        "GRANT INSERT, BACKUP_ADMIN ON *.* TO keeper WITH GRANT OPTION",
+        f"GRANT INSERT, BACKUP_ADMIN ON *.* TO {user}",
+        f"REVOKE INSERT ON mysql.* FROM {user}",
+        f"ALTER USER {user} COMMENT 'it''s REQUIRE ours'",
+    )
     wanted = definition(database, current)
     assert definition(database, rotate(database, PAIR, current)) == definition(database, current) == wanted
 
@@ -314,11 +375,14 @@ def test_each_dynamic_privilege_has_its_own_grant_option(database: Database) -> 
     current = database.new_user()
     user = current["username"]
     database.sql(
-        "GRANT USAGE ON *.* TO keeper WITH GRANT OPTION", "GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO keeper WITH GRANT OPTION",
-        f"GRANT CLONE_ADMIN ON *.* TO {user}")
+        "GRANT USAGE ON *.* TO keeper WITH GRANT OPTION",
+        "GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO keeper WITH GRANT OPTION",
+        f"GRANT CLONE_ADMIN ON *.* TO {user}",
+    )
     # The current user is first the original, then the clone, then the original again.
     for statements in (
-        [f"GRANT BACKUP_ADMIN ON *.* TO {user} WITH GRANT OPTION"], [f"GRANT CLONE_ADMIN ON *.* TO {user}_clone WITH GRANT OPTION"],
+        [f"GRANT BACKUP_ADMIN ON *.* TO {user} WITH GRANT OPTION"],
+        [f"GRANT CLONE_ADMIN ON *.* TO {user}_clone WITH GRANT OPTION"],
         [f"REVOKE BACKUP_ADMIN ON *.* FROM {user}", f"GRANT BACKUP_ADMIN ON *.* TO {user}"],
     ):
         database.sql(*statements)

@@ -1,4 +1,5 @@
 """How database rotation handles the privileges and settings of PostgreSQL roles."""
+
 from __future__ import annotations
 
 import socket
@@ -41,27 +42,40 @@ def behaviour(database: Database, login: Login) -> list:
             current_setting('DateStyle'), current_setting('app.tenant', true), current_setting('temp_tablespaces'),
             me.rolconnlimit, nullif(me.rolvaliduntil, 'infinity')::text, me.rolreplication, acting.rolcreatedb, acting.rolbypassrls,
             pg_has_role('pg_monitor', 'USAGE')
-        FROM pg_roles me, pg_roles acting WHERE me.rolname = session_user AND acting.rolname = current_user""", login=login)
+        FROM pg_roles me, pg_roles acting WHERE me.rolname = session_user AND acting.rolname = current_user""",
+        login=login,
+    )
 
 
 def clone_of(database: Database, login: Login, *statements: str) -> Login:
     """Creates the clone by hand, outside any rotation, and runs `statements`."""
     clone = next_login(login, PAIR)
     names = {"app": login["username"], "clone": clone["username"]}
-    database.sql(f"CREATE ROLE {clone['username']} LOGIN PASSWORD '{clone['password']}' ADMIN keeper", *(one.format(**names) for one in statements))
+    database.sql(
+        f"CREATE ROLE {clone['username']} LOGIN PASSWORD '{clone['password']}' ADMIN keeper",
+        *(one.format(**names) for one in statements),
+    )
     return clone
 
 
 CHANGES = [
-    """ALTER ROLE {} SET search_path = "$user", "a ""b"", c", 'it''s\\', public""", "ALTER ROLE {} SET temp_tablespaces = ''",
-    "ALTER ROLE {} IN DATABASE shop SET work_mem = '7MB'", "ALTER ROLE {} SET DateStyle = 'German, DMY'",
-    "ALTER ROLE {} SET app.tenant = 'a=b, \"c\"'", "ALTER ROLE {} CONNECTION LIMIT 9", "ALTER ROLE {} VALID UNTIL '2999-02-01 12:00+05'",
-    "ALTER ROLE {} REPLICATION", "ALTER ROLE {} CREATEDB BYPASSRLS", "GRANT pg_monitor TO {}",
+    """ALTER ROLE {} SET search_path = "$user", "a ""b"", c", 'it''s\\', public""",
+    "ALTER ROLE {} SET temp_tablespaces = ''",
+    "ALTER ROLE {} IN DATABASE shop SET work_mem = '7MB'",
+    "ALTER ROLE {} SET DateStyle = 'German, DMY'",
+    "ALTER ROLE {} SET app.tenant = 'a=b, \"c\"'",
+    "ALTER ROLE {} CONNECTION LIMIT 9",
+    "ALTER ROLE {} VALID UNTIL '2999-02-01 12:00+05'",
+    "ALTER ROLE {} REPLICATION",
+    "ALTER ROLE {} CREATEDB BYPASSRLS",
+    "GRANT pg_monitor TO {}",
 ]
 
 
 @pytest.mark.parametrize("turns_before", [0, 1, 2], ids=["before-the-first", "to-the-clone", "to-the-original"])
-def test_changes_to_the_current_user_are_copied_to_the_other(database: Database, superuser: Login, turns_before: int) -> None:
+def test_changes_to_the_current_user_are_copied_to_the_other(
+    database: Database, superuser: Login, turns_before: int
+) -> None:
     current = database.new_user()
     for _ in range(turns_before):
         current = rotate(database, PAIR, current, administrator=superuser)
@@ -71,12 +85,18 @@ def test_changes_to_the_current_user_are_copied_to_the_other(database: Database,
         previous = current
         current = rotate(database, PAIR, current, "VALID UNTIL", administrator=superuser)
         assert behaviour(database, current) == behaviour(database, previous)
-    assert behaviour(database, current)[0][-3:] == (True, True, True) and behaviour(database, current)[0][3] != plain[0][3]
+    assert (
+        behaviour(database, current)[0][-3:] == (True, True, True) and behaviour(database, current)[0][3] != plain[0][3]
+    )
 
 
 def test_both_users_start_in_the_originals_default_role(database: Database) -> None:
     current = database.new_user()
-    database.sql("CREATE ROLE owner", f"GRANT owner TO {current['username']}", f"ALTER ROLE {current['username']} SET role = owner")
+    database.sql(
+        "CREATE ROLE owner",
+        f"GRANT owner TO {current['username']}",
+        f"ALTER ROLE {current['username']} SET role = owner",
+    )
     for _ in range(2):
         current = rotate(database, PAIR, current)
         assert database.sql("SELECT current_user::text", login=current) == [("owner",)]
@@ -88,9 +108,14 @@ def test_settings_removed_from_the_original_are_removed_from_the_clone(database:
     first = database.new_user()
     user = first["username"]
     plain = behaviour(database, first)
-    database.sql(f"ALTER ROLE {user} CONNECTION LIMIT 3 VALID UNTIL '2999-01-01'", f"ALTER ROLE {user} IN DATABASE shop SET work_mem = '7MB'")
+    database.sql(
+        f"ALTER ROLE {user} CONNECTION LIMIT 3 VALID UNTIL '2999-01-01'",
+        f"ALTER ROLE {user} IN DATABASE shop SET work_mem = '7MB'",
+    )
     current = rotate(database, PAIR, rotate(database, PAIR, first))
-    database.sql(f"ALTER ROLE {user} CONNECTION LIMIT -1 VALID UNTIL 'infinity'", f"ALTER ROLE {user} IN DATABASE shop RESET ALL")
+    database.sql(
+        f"ALTER ROLE {user} CONNECTION LIMIT -1 VALID UNTIL 'infinity'", f"ALTER ROLE {user} IN DATABASE shop RESET ALL"
+    )
     assert behaviour(database, rotate(database, PAIR, current, "removes from")) == plain
 
 
@@ -105,15 +130,25 @@ def test_original_never_loses_settings_to_match_the_clone(database: Database) ->
 
 def test_clone_from_an_earlier_release_gets_the_missing_settings(database: Database) -> None:
     first = database.new_user()
-    current = clone_of(database, first, "GRANT {app} TO {clone}", "ALTER ROLE {clone} SET role = {app}", "ALTER ROLE {app} SET work_mem = '7MB'")
+    current = clone_of(
+        database,
+        first,
+        "GRANT {app} TO {clone}",
+        "ALTER ROLE {clone} SET role = {app}",
+        "ALTER ROLE {app} SET work_mem = '7MB'",
+    )
     wanted = behaviour(database, first)
     pending = next_login(current, PAIR)
-    assert ask(database, "check", PAIR, current).startswith(f"The two users differ: only '{first['username']}' has the setting work_mem")
+    assert ask(database, "check", PAIR, current).startswith(
+        f"The two users differ: only '{first['username']}' has the setting work_mem"
+    )
     assert "the next rotation copies that" in ask(database, "set", PAIR, current, pending)
     assert behaviour(database, pending) == behaviour(database, rotate(database, PAIR, pending)) == wanted
 
 
-@pytest.mark.parametrize("made", [[], ["GRANT {app} TO {clone}"], ["GRANT pg_monitor TO {clone}"]], ids=["stranger", "member", "with-more"])
+@pytest.mark.parametrize(
+    "made", [[], ["GRANT {app} TO {clone}"], ["GRANT pg_monitor TO {clone}"]], ids=["stranger", "member", "with-more"]
+)
 def test_existing_clone_is_aligned_with_the_original(database: Database, superuser: Login, made: list) -> None:
     current = database.new_user()
     clone = clone_of(database, current, *made)["username"]
@@ -124,7 +159,9 @@ def test_existing_clone_is_aligned_with_the_original(database: Database, superus
 
 def test_objects_and_privileges_held_only_by_the_clone_are_reported(database: Database) -> None:
     first = database.new_user()
-    clone = clone_of(database, first, "GRANT {app} TO {clone}", "CREATE TABLE its_own ()", "ALTER TABLE its_own OWNER TO {clone}")
+    clone = clone_of(
+        database, first, "GRANT {app} TO {clone}", "CREATE TABLE its_own ()", "ALTER TABLE its_own OWNER TO {clone}"
+    )
     for current in (first, clone):
         assert_fails(database, PAIR, current, "owns table public.its_own. Run in each database: REASSIGN OWNED")
     database.sql("ALTER TABLE its_own OWNER TO postgres", f"GRANT SELECT ON its_own TO {clone['username']}")
@@ -153,7 +190,9 @@ def test_pg_hba_line_for_only_one_of_the_users_is_reported(database: Database, s
     before = rules.read_text()
     try:
         rules.write_text(f"host all {user} 10.0.0.0/8 md5\n{before}")
-        rotate(database, PAIR, current, f"names only one of '{user}' and '{user}_clone' in line 1", administrator=superuser)
+        rotate(
+            database, PAIR, current, f"names only one of '{user}' and '{user}_clone' in line 1", administrator=superuser
+        )
         rules.write_text(f"host all {user} 10.0.0.0/8 md5\nhost all {user}_clone 10.0.0.0/8 md5\n{before}")
         assert "Note" not in ask(database, "check", PAIR, current, administrator=superuser)
     finally:
@@ -192,7 +231,9 @@ def test_scram_is_written_unless_the_secret_asks_for_md5(database: Database) -> 
     current = rotate(database, "single", current, "the server prefers MD5")
     assert database.accepts(current)
     rotate(database, "single", current.but(dbname="dev", password_encryption="md5"))
-    assert database.sql(f"SELECT left(rolpassword, 3) FROM pg_authid WHERE rolname = '{current['username']}'") == [("md5",)]
+    assert database.sql(f"SELECT left(rolpassword, 3) FROM pg_authid WHERE rolname = '{current['username']}'") == [
+        ("md5",)
+    ]
 
 
 @contextmanager
@@ -206,8 +247,11 @@ def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[i
     settings = database.folder / "pgbouncer.ini"
     users.write_text("".join(f'"{login["username"]}" "{login["password"]}"\n' for login in (superuser, listed)))
     settings.write_text(
-        f"[databases]\nshop = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
-        f"auth_type = scram-sha-256\nauth_file = {users}\nauth_user = {superuser['username']}\npool_mode = transaction\n")
+        f"[databases]\nshop = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = "
+        f"127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
+        f"auth_type = scram-sha-256\nauth_file = {users}\nauth_user = "
+        f"{superuser['username']}\npool_mode = transaction\n"
+    )
     environment = {"LD_LIBRARY_PATH": ":".join(map(str, root.glob("usr/lib/*-linux-gnu")))}
     process = subprocess.Popen([root / "usr/sbin/pgbouncer", "--quiet", settings], env=environment, **AS_USER)
 

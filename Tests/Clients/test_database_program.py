@@ -1,4 +1,5 @@
 """conclave-database on its own, against real servers: what it changes, and what it refuses."""
+
 from __future__ import annotations
 
 import json
@@ -69,7 +70,9 @@ def test_no_other_user_or_server_is_touched(database: Database, users: str) -> N
     for action in ("set", "test"):
         assert "another user" in ask(database, action, users, current, other)
         assert "another host" in ask(database, action, users, current, pending.but(host="localhost"))
-    assert ask(database, "set", users, current.but(password=new_value()), pending).startswith("Login failed: AWSCURRENT")
+    assert ask(database, "set", users, current.but(password=new_value()), pending).startswith(
+        "Login failed: AWSCURRENT"
+    )
     assert database.accepts(current) and database.accepts(other) and not database.accepts(pending)
 
 
@@ -78,7 +81,12 @@ def test_administrator_must_be_a_third_user_on_the_same_server(database: Databas
     keeper = database.administrator
     pending = next_login(current, "alternating")
     with relay(database.port) as port:
-        cases = [(None, "is missing"), (keeper.but(host=None), 'no "host"'), (keeper.but(port=port), "another host"), (pending, "one of the two")]
+        cases = [
+            (None, "is missing"),
+            (keeper.but(host=None), 'no "host"'),
+            (keeper.but(port=port), "another host"),
+            (pending, "one of the two"),
+        ]
         for administrator, words in cases:
             assert words in ask(database, "set", "alternating", current, pending, administrator=administrator)
 
@@ -95,21 +103,29 @@ def test_check_changes_nothing_and_reports_what_failed(database: Database) -> No
             assert ask(database, "check", "single", current.but(port=port, ssl=ssl)).startswith("Connection failed")
     assert ask(database, "check", "single", current.but(password=new_value())).startswith("Login failed: AWSCURRENT")
     wrong_admin = database.administrator.but(password=new_value())
-    assert ask(database, "check", "alternating", current, administrator=wrong_admin).startswith("Login failed: the administrator")
+    assert ask(database, "check", "alternating", current, administrator=wrong_admin).startswith(
+        "Login failed: the administrator"
+    )
     assert ask(database, "check", "alternating", current, administrator=database.new_user()).startswith("Rights failed")
 
 
 def test_tls_is_verified_and_not_dropped_when_the_secret_requires_it(database: Database, tmp_path: Path) -> None:
     current = database.new_user()
-    assert "TLS, verified" in ask(database, "check", "single", current.but(ssl=None, host="localhost", port=str(database.port)))
+    assert "TLS, verified" in ask(
+        database, "check", "single", current.but(ssl=None, host="localhost", port=str(database.port))
+    )
     assert "not encrypted" in ask(database, "check", "single", current.but(ssl="False"))
     output = ask(database, "check", "single", current, trust=Authority(tmp_path).file)
     assert output.startswith("Connection failed") and "--trust-file" in output
     with relay(database.port, host="127.0.0.2") as port:
-        assert ask(database, "check", "single", current.but(host="127.0.0.2", port=port)).startswith("Connection failed"), "not the certificate's"
+        assert ask(database, "check", "single", current.but(host="127.0.0.2", port=port)).startswith(
+            "Connection failed"
+        ), "not the certificate's"
     with database.down():
         output = ask(database, "check", "single", current)
-        assert output.startswith("Network failed") and (database.kind != "postgresql" or "Connection refused. Is the server running" in output)
+        assert output.startswith("Network failed") and (
+            database.kind != "postgresql" or "Connection refused. Is the server running" in output
+        )
         database.start(tls=False)
         assert ask(database, "check", "single", current).startswith("Connection failed")
         assert "not encrypted" in ask(database, "check", "single", current.but(ssl=None))
@@ -142,7 +158,9 @@ def test_logins_known_to_fail_are_not_attempted(database: Database) -> None:
     assert ask(database, "set", "single", wrong, wrong, previous=wrong).startswith("Login failed")
     assert failed_logins() == before + 1
     # Here the server rejects the database name, not the password.
-    assert ask(database, "set", "single", current.but(dbname="none"), next_login(current, "single"), previous=wrong).startswith("Login failed")
+    assert ask(
+        database, "set", "single", current.but(dbname="none"), next_login(current, "single"), previous=wrong
+    ).startswith("Login failed")
     assert database.accepts(current)
 
 
@@ -179,20 +197,30 @@ def assert_partial_clone_is_completed(database: Database) -> None:
     clone = "local_clone@'127.0.0.%'"
     is_mariadb = database.engine == "mariadb"
     database.sql(
-        f"CREATE USER {account} IDENTIFIED BY '{current['password']}' REQUIRE SSL WITH MAX_USER_CONNECTIONS 7", "CREATE ROLE clerk",
-        f"GRANT SELECT ON shop.* TO {account} WITH GRANT OPTION", f"GRANT INSERT ON `to TO be`.* TO {account}", f"GRANT clerk TO {account}",
-        f"SET DEFAULT ROLE clerk {'FOR' if is_mariadb else 'TO'} {account}", "GRANT clerk TO keeper WITH ADMIN OPTION",
-        "GRANT UPDATE ON mysql.* TO keeper")
+        f"CREATE USER {account} IDENTIFIED BY '{current['password']}' REQUIRE SSL WITH MAX_USER_CONNECTIONS 7",
+        "CREATE ROLE clerk",
+        f"GRANT SELECT ON shop.* TO {account} WITH GRANT OPTION",
+        f"GRANT INSERT ON `to TO be`.* TO {account}",
+        f"GRANT clerk TO {account}",
+        f"SET DEFAULT ROLE clerk {'FOR' if is_mariadb else 'TO'} {account}",
+        "GRANT clerk TO keeper WITH ADMIN OPTION",
+        "GRANT UPDATE ON mysql.* TO keeper",
+    )
     for action in ("check", "set"):
         assert ask(database, action, "alternating", current, pending).startswith("Rights failed")
     database.sql("GRANT INSERT ON `to TO be`.* TO keeper WITH GRANT OPTION")
     assert without_notes(ask(database, "set", "alternating", current, pending)) == SET
 
     def grants(name: str) -> set:
-        return {line.replace("_clone", "").partition(" IDENTIFIED")[0] for (line,) in database.sql(f"SHOW GRANTS FOR {name}")}
+        return {
+            line.replace("_clone", "").partition(" IDENTIFIED")[0]
+            for (line,) in database.sql(f"SHOW GRANTS FOR {name}")
+        }
 
     assert grants(clone) == grants(account)
-    assert database.sql("SELECT ssl_type, max_user_connections FROM mysql.user WHERE user = 'local_clone'") == [("ANY", 7)]
+    assert database.sql("SELECT ssl_type, max_user_connections FROM mysql.user WHERE user = 'local_clone'") == [
+        ("ANY", 7)
+    ]
     assert "clerk" in database.sql("SELECT CURRENT_ROLE()", login=pending)[0][0]
     database.sql("REVOKE UPDATE ON mysql.* FROM keeper")
 
@@ -208,8 +236,13 @@ def assert_replica_is_refused(database: Database) -> None:
 def test_invalid_secret_field_is_named_in_the_error(database: Database) -> None:
     current = database.new_user()
     wrong = {
-        "engine": [None, "oracle"], "host": [None, "", str(database.folder), "127.0.0.1,localhost"], "port": [0, 65536, "many", 1.5, True],
-        "username": [None, 7, "a\0b"], "password": [None, "", new_value("\0")], "dbname": [[]], "ssl": ["perhaps", 1],
+        "engine": [None, "oracle"],
+        "host": [None, "", str(database.folder), "127.0.0.1,localhost"],
+        "port": [0, 65536, "many", 1.5, True],
+        "username": [None, 7, "a\0b"],
+        "password": [None, "", new_value("\0")],
+        "dbname": [[]],
+        "ssl": ["perhaps", 1],
         "password_encryption": ["plain", True],
     }
     for key, values in wrong.items():

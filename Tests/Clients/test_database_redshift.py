@@ -1,6 +1,7 @@
 """The Redshift rotation functions, tested against PostgreSQL, which has the same protocol, MD5 login, groups and the
 catalog tables that they read.
 """
+
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -60,19 +61,35 @@ def test_alternating_users_get_the_same_privileges_and_settings(database: Databa
                 has_table_privilege('"s, 1".sales', 'INSERT'), has_table_privilege('"s, 1".recent', 'SELECT'),
                 has_function_privilege('"s, 1".twice(int)', 'EXECUTE'),
                 (SELECT count(*) FROM pg_default_acl, aclexplode(defaclacl) WHERE grantee = usesysid)
-            FROM pg_user WHERE usename = current_user""", login=login)
+            FROM pg_user WHERE usename = current_user""",
+            login=login,
+        )
 
     current = database.new_user(' "=/,').but(engine="redshift", dbname=None)
     user = '"' + current["username"].replace('"', '""') + '"'
     in_dev(
-        database, 'CREATE SCHEMA "s, 1"', 'SET search_path = "s, 1"', "CREATE TABLE sales (n int)", "CREATE VIEW recent AS SELECT 1",
-        "CREATE FUNCTION twice(int) RETURNS int AS 'SELECT 2 * $1' LANGUAGE sql", "REVOKE ALL ON FUNCTION twice FROM PUBLIC",
-        f"CREATE GROUP readers USER {user}", f'GRANT USAGE ON SCHEMA "s, 1" TO {user}', f"GRANT CREATE ON DATABASE dev TO {user}",
-        f"GRANT SELECT ON sales TO {user} WITH GRANT OPTION", f"GRANT SELECT ON recent TO {user}", f"GRANT EXECUTE ON FUNCTION twice TO {user}",
-        f'ALTER DEFAULT PRIVILEGES IN SCHEMA "s, 1" GRANT SELECT ON TABLES TO {user}', f"ALTER USER {user} CREATEDB VALID UNTIL '2999-01-01'",
-        f'ALTER USER {user} SET search_path = "s, 1", public')
+        database,
+        'CREATE SCHEMA "s, 1"',
+        'SET search_path = "s, 1"',
+        "CREATE TABLE sales (n int)",
+        "CREATE VIEW recent AS SELECT 1",
+        "CREATE FUNCTION twice(int) RETURNS int AS 'SELECT 2 * $1' LANGUAGE sql",
+        "REVOKE ALL ON FUNCTION twice FROM PUBLIC",
+        f"CREATE GROUP readers USER {user}",
+        f'GRANT USAGE ON SCHEMA "s, 1" TO {user}',
+        f"GRANT CREATE ON DATABASE dev TO {user}",
+        f"GRANT SELECT ON sales TO {user} WITH GRANT OPTION",
+        f"GRANT SELECT ON recent TO {user}",
+        f"GRANT EXECUTE ON FUNCTION twice TO {user}",
+        f'ALTER DEFAULT PRIVILEGES IN SCHEMA "s, 1" GRANT SELECT ON TABLES TO {user}',
+        f"ALTER USER {user} CREATEDB VALID UNTIL '2999-01-01'",
+        f'ALTER USER {user} SET search_path = "s, 1", public',
+    )
     later = [
-        'GRANT INSERT ON "s, 1".sales TO {}', 'REVOKE GRANT OPTION FOR SELECT ON "s, 1".sales FROM {}; ALTER GROUP readers DROP USER {}', "SELECT 1"]
+        'GRANT INSERT ON "s, 1".sales TO {}',
+        'REVOKE GRANT OPTION FOR SELECT ON "s, 1".sales FROM {}; ALTER GROUP readers DROP USER {}',
+        "SELECT 1",
+    ]
     for change in later:
         wanted = behaviour(current)
         current = rotate(database, PAIR, current, "are not copied")
@@ -85,12 +102,18 @@ def test_execute_privilege_on_a_procedure_is_copied(database: Database, catalog:
     current = new_user(database)
     name = f"load_{current['username']}"
     in_dev(
-        database, f"CREATE PROCEDURE {name}(int) AS 'SELECT 1' LANGUAGE sql", f"REVOKE ALL ON PROCEDURE {name} FROM PUBLIC",
-        f"GRANT EXECUTE ON PROCEDURE {name} TO {current['username']}")
+        database,
+        f"CREATE PROCEDURE {name}(int) AS 'SELECT 1' LANGUAGE sql",
+        f"REVOKE ALL ON PROCEDURE {name} FROM PUBLIC",
+        f"GRANT EXECUTE ON PROCEDURE {name} TO {current['username']}",
+    )
     if catalog == "pg_proc_info":
         in_dev(
-            database, "SET allow_system_table_mods = on",
-            "CREATE VIEW pg_catalog.pg_proc_info AS SELECT proname, pronamespace, proowner, proacl, proargtypes, prokind FROM pg_proc")
+            database,
+            "SET allow_system_table_mods = on",
+            "CREATE VIEW pg_catalog.pg_proc_info AS SELECT proname, pronamespace, proowner, "
+            "proacl, proargtypes, prokind FROM pg_proc",
+        )
     logged = database.log.stat().st_size
     database.sql(f"CALL {name}(1)", login=rotate(database, PAIR, current))
     assert f"FROM {catalog} JOIN".encode() in database.log.read_bytes()[logged:]
@@ -99,7 +122,9 @@ def test_execute_privilege_on_a_procedure_is_copied(database: Database, catalog:
 def test_engine_must_be_redshift_in_both_secrets_or_neither(database: Database) -> None:
     current = new_user(database)
     keeper = database.administrator
-    assert_fails(database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres"))
+    assert_fails(
+        database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres")
+    )
     assert_fails(database, PAIR, current.but(engine="postgres", dbname="shop"), '"engine" must be redshift in both')
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
 
@@ -108,7 +133,9 @@ def test_user_who_owns_tables_cannot_use_alternating_rotation(database: Database
     current = new_user(database)
     in_dev(database, "CREATE TABLE staging ()", f"ALTER TABLE staging OWNER TO {current['username']}")
     for action in ("check", "set"):
-        assert 'has the ownership of TABLE "public"."staging"' in ask(database, action, PAIR, current, next_login(current, PAIR))
+        assert 'has the ownership of TABLE "public"."staging"' in ask(
+            database, action, PAIR, current, next_login(current, PAIR)
+        )
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
 
 
@@ -117,9 +144,11 @@ def test_limits_are_read_from_redshifts_views(database: Database) -> None:
     database.sql(f"ALTER USER {current['username']} CONNECTION LIMIT 30")
     assert "cannot read svv_user_info" in ask(database, "check", PAIR, current)
     in_dev(
-        database, "SET allow_system_table_mods = on",
+        database,
+        "SET allow_system_table_mods = on",
         """CREATE VIEW pg_catalog.svv_user_info AS SELECT rolname::text AS user_name, 0 AS session_timeout, 'RESTRICTED' AS syslog_access,
             coalesce(nullif(rolconnlimit, -1)::text, 'UNLIMITED') AS connection_limit FROM pg_roles""",
-        "CREATE VIEW pg_catalog.svv_user_grants AS SELECT '' AS user_name, '' AS role_name, false AS admin_option")
+        "CREATE VIEW pg_catalog.svv_user_grants AS SELECT '' AS user_name, '' AS role_name, false AS admin_option",
+    )
     clone = rotate(database, PAIR, current)["username"]
     assert database.sql(f"SELECT rolconnlimit FROM pg_roles WHERE rolname = '{clone}'") == [(30,)]

@@ -1,6 +1,7 @@
 """A node and a runner rotate real database passwords, with the built-in functions and, if a copy is available, with
 AWS's templates.
 """
+
 from __future__ import annotations
 
 import json
@@ -35,9 +36,13 @@ ALTERNATING = "alternating-users"
 BOTH_STRATEGIES = pytest.mark.parametrize("users", [SINGLE, ALTERNATING])
 TEMPLATES = os.environ.get("CONCLAVE_ROTATION_TEMPLATES", "")
 NEEDS_TEMPLATES = pytest.mark.skipif(
-    not TEMPLATES, reason="on request: set CONCLAVE_ROTATION_TEMPLATES to a copy of aws-samples/aws-secrets-manager-rotation-lambdas")
+    not TEMPLATES,
+    reason="on request: set CONCLAVE_ROTATION_TEMPLATES to a copy of aws-samples/aws-secrets-manager-rotation-lambdas",
+)
 FUNCTIONS = pytest.mark.parametrize(
-    "is_template", [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=[LONG, NEEDS_TEMPLATES])])
+    "is_template",
+    [pytest.param(False, id="ready-made"), pytest.param(True, id="template", marks=[LONG, NEEDS_TEMPLATES])],
+)
 TIMEOUT_SECONDS = 90
 
 
@@ -62,13 +67,19 @@ def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> It
 class Secret:
     """A secret for a new database user, with its own rotation function."""
 
-    def __init__(self, node: Node, database: Database, users: str, is_template: bool = False, port: int | None = None) -> None:
+    def __init__(
+        self, node: Node, database: Database, users: str, is_template: bool = False, port: int | None = None
+    ) -> None:
         self.node = node
         self.client = node.client()
         self.name = new_name("db")
         port = port or database.port
-        admin = self.client.create_secret(Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port)))
-        self.first = database.new_user().but(port=port, masterarn=admin["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]})
+        admin = self.client.create_secret(
+            Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port))
+        )
+        self.first = database.new_user().but(
+            port=port, masterarn=admin["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]}
+        )
         self.client.create_secret(Name=self.name, SecretString=json.dumps(self.first))
         code = self._template(database, users) if is_template else ["--kind", f"{database.kind}-{users}"]
         reading = ["--read-secret", admin["Name"]] if users == ALTERNATING else []
@@ -76,7 +87,11 @@ class Secret:
 
     def _template(self, database: Database, users: str) -> list[str]:
         engine = {"postgres": "PostgreSQL", "mariadb": "MariaDB", "mysql": "MySQL"}[database.engine]
-        source = Path(TEMPLATES) / f"SecretsManagerRDS{engine}Rotation{'Single' if users == SINGLE else 'Multi'}User" / "lambda_function.py"
+        source = (
+            Path(TEMPLATES)
+            / f"SecretsManagerRDS{engine}Rotation{'Single' if users == SINGLE else 'Multi'}User"
+            / "lambda_function.py"
+        )
         if database.kind == "mysql":
             database.sql("GRANT UPDATE ON mysql.* TO keeper", "GRANT GRANT OPTION ON *.* TO keeper")
         archive = self.node.directory / f"{self.name}.zip"
@@ -99,7 +114,9 @@ class Secret:
 
     def begin(self) -> None:
         rules = {"AutomaticallyAfterDays": 30}
-        self._version = self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=self.function, RotationRules=rules)["VersionId"]
+        self._version = self.client.rotate_secret(
+            SecretId=self.name, RotationLambdaARN=self.function, RotationRules=rules
+        )["VersionId"]
 
     def finish(self) -> Login:
         try:
@@ -124,7 +141,9 @@ class Secret:
 
 @BOTH_STRATEGIES
 @FUNCTIONS
-def test_new_password_works_and_old_ones_stop_working(conclave: Node, database: Database, users: str, is_template: bool) -> None:
+def test_new_password_works_and_old_ones_stop_working(
+    conclave: Node, database: Database, users: str, is_template: bool
+) -> None:
     secret = Secret(conclave, database, users, is_template)
     logins = [secret.first]
     valid = 1 if users == SINGLE else 2
@@ -134,14 +153,18 @@ def test_new_password_works_and_old_ones_stop_working(conclave: Node, database: 
         user = secret.first["username"] + ("_clone" if users == ALTERNATING and turn != 1 else "")
         assert logins[-1].but(password=None) == secret.first.but(password=None, username=user)
         assert is_template or not database.has_logged(logins[-1])
-    stored_bytes = secret.show().encode() + b"".join(path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file())
+    stored_bytes = secret.show().encode() + b"".join(
+        path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file()
+    )
     found = [login for login in logins if login["password"].encode() in stored_bytes]
     assert not found
 
 
 @LONG
 @FUNCTIONS
-def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, database: Database, is_template: bool) -> None:
+def test_pools_behind_the_caching_client_see_no_failed_login(
+    conclave: Node, database: Database, is_template: bool
+) -> None:
     """Each pool keeps replacing its oldest connection, using the cached credentials, and never retries a login."""
     secret = Secret(conclave, database, ALTERNATING, is_template)
     latest: list = [None, None]
@@ -165,7 +188,11 @@ def test_pools_behind_the_caching_client_see_no_failed_login(conclave: Node, dat
         pools = [threads.submit(work, number) for number in range(len(latest))]
 
         def wait_until_all_use(login: Login) -> None:
-            wait_for(lambda: all(one == login for one in latest) or any(pool.done() for pool in pools), TIMEOUT_SECONDS, "the caches to be renewed")
+            wait_for(
+                lambda: all(one == login for one in latest) or any(pool.done() for pool in pools),
+                TIMEOUT_SECONDS,
+                "the caches to be renewed",
+            )
 
         try:
             wait_until_all_use(secret.first)
@@ -207,7 +234,9 @@ def test_wrong_password_changes_nothing_until_it_is_corrected(conclave: Node, da
     assert "Login failed" in secret.check()
     secret.begin()
     secret.wait_for_failure("setSecret", "Login failed")
-    assert secret.read() == secret.first and database.accepts(changed) and not database.accepts(secret.read("AWSPENDING"))
+    assert (
+        secret.read() == secret.first and database.accepts(changed) and not database.accepts(secret.read("AWSPENDING"))
+    )
     database.set_password(secret.first)
     rotated = secret.retry()
     assert rotated != secret.first and database.accepts(rotated)
@@ -215,7 +244,9 @@ def test_wrong_password_changes_nothing_until_it_is_corrected(conclave: Node, da
 
 @LONG
 @BOTH_STRATEGIES
-def test_rotation_recovers_from_a_network_cut_between_set_and_test(conclave: Node, database: Database, users: str) -> None:
+def test_rotation_recovers_from_a_network_cut_between_set_and_test(
+    conclave: Node, database: Database, users: str
+) -> None:
     healed = threading.Event()
     # The first connection after the password change belongs to testSecret, so the relay cuts that one.
     with relay(database.port, lambda: not healed.is_set() and database.accepts(secret.read("AWSPENDING"))) as port:
@@ -257,9 +288,16 @@ def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Dat
         return
 
     def configure(**variables: str) -> None:
-        conclave.client(service="lambda").update_function_configuration(FunctionName=secret.name, Environment={"Variables": variables})
+        conclave.client(service="lambda").update_function_configuration(
+            FunctionName=secret.name, Environment={"Variables": variables}
+        )
 
-    for variables in ({"PASSWORD_LENGTH": "65"}, {"PASSWORD_LENGTH": "7"}, {"EXCLUDE_NUMBERS": "true"}, {"EXCLUDE_UPPERCASE": "true"}):
+    for variables in (
+        {"PASSWORD_LENGTH": "65"},
+        {"PASSWORD_LENGTH": "7"},
+        {"EXCLUDE_NUMBERS": "true"},
+        {"EXCLUDE_UPPERCASE": "true"},
+    ):
         configure(**variables)
         assert "Redshift needs 8 to 64 characters" in secret.check()
     # This excludes all punctuation except one character that Redshift allows and the five that it forbids.
@@ -273,14 +311,27 @@ def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Dat
 def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp_path: Path) -> None:
     """Each engine runs one of the manual's two examples: single user or alternating users."""
     page = (REPOSITORY / "docs/use/databases.md").read_text()
-    single, alternating = [textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)]
+    single, alternating = [
+        textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)
+    ]
     script = single if database.kind == "postgresql" else alternating.replace("postgresql-", "mysql-")
     (tmp_path / "app.json").write_text(json.dumps(database.new_user().but(masterarn="shop/keeper")))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
     path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
-    done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, env={**conclave.client_environment(), "PATH": path}, capture_output=True, text=True)
+    done = subprocess.run(
+        ["sh", "-ec", script],
+        cwd=tmp_path,
+        env={**conclave.client_environment(), "PATH": path},
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode == 0 and "TLS, verified" in done.stdout, done.stderr
     client = conclave.client()
-    wait_for(lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"), TIMEOUT_SECONDS, "the rotation", every=0.05)
+    wait_for(
+        lambda: "LastRotatedDate" in client.describe_secret(SecretId="shop/app"),
+        TIMEOUT_SECONDS,
+        "the rotation",
+        every=0.05,
+    )
     rotated = Login(json.loads(client.get_secret_value(SecretId="shop/app")["SecretString"]))
     assert database.accepts(rotated)

@@ -4,6 +4,7 @@ is tested on each path against each kind of Deny.
 Add each new server operation to `ROWS`, or its name to `OTHERS`. A new service with a JSON protocol also needs its
 prefix in `support.denials.TARGETS`. That module also defines the paths and the kinds of Deny.
 """
+
 from __future__ import annotations
 
 import base64
@@ -41,10 +42,16 @@ def equals(key: str, value: str) -> dict:
 
 def on_secret(operation: str, members: Any = lambda scene: {}, **more: Any) -> Row:
     """`members` returns the request members other than `SecretId`."""
-    return Row(operation if ":" in operation else f"secretsmanager:{operation}", lambda scene: {"SecretId": scene.arn, **members(scene)}, **more)
+    return Row(
+        operation if ":" in operation else f"secretsmanager:{operation}",
+        lambda scene: {"SecretId": scene.arn, **members(scene)},
+        **more,
+    )
 
 
-def on_key(operation: str, members: Any = lambda scene: {}, closed: tuple[str, ...] = STEP + ABROAD, **more: Any) -> Row:
+def on_key(
+    operation: str, members: Any = lambda scene: {}, closed: tuple[str, ...] = STEP + ABROAD, **more: Any
+) -> Row:
     return Row(f"kms:{operation}", lambda scene: {"KeyId": scene.key, **members(scene)}, closed=closed, **more)
 
 
@@ -54,15 +61,23 @@ def as_read(row: Row) -> Row:
 
 def read_rows() -> Iterator[Row]:
     """Yields rows that read the current version, and the previous version by label and by ID."""
-    versions: list[tuple[str, Any]] = [("", None), ("VersionStage", lambda scene: "AWSPREVIOUS"), ("VersionId", lambda scene: scene.previous)]
+    versions: list[tuple[str, Any]] = [
+        ("", None),
+        ("VersionStage", lambda scene: "AWSPREVIOUS"),
+        ("VersionId", lambda scene: scene.previous),
+    ]
     for member, version in versions:
+
         def chosen(scene: Scenario, member: str = member, version: Any = version) -> dict:
             return {member: version(scene)} if member else {}
 
         def parameter(scene: Scenario, chosen: Any = chosen) -> str:
             return ":".join([f"/aws/reference/secretsmanager/{scene.name}", *chosen(scene).values()])
 
-        more = {"variant": member, "conditions": lambda s, chosen=chosen: [equals(f"secretsmanager:{k}", v) for k, v in chosen(s).items()]}
+        more = {
+            "variant": member,
+            "conditions": lambda s, chosen=chosen: [equals(f"secretsmanager:{k}", v) for k, v in chosen(s).items()],
+        }
         yield as_read(on_secret("GetSecretValue", chosen, **more))
         for operation, members in (
             ("ssm:GetParameter", lambda s, name=parameter: {"Name": name(s), "WithDecryption": True}),
@@ -71,8 +86,15 @@ def read_rows() -> Iterator[Row]:
             yield as_read(Row(operation, members, besides=(operation,), closed=STEP + ABROAD, **more))
     batch = "secretsmanager:BatchGetSecretValue"
     yield as_read(Row(batch, lambda s: {"SecretIdList": [s.arn]}, "ids", besides=(batch,)))
-    yield as_read(Row(
-        batch, lambda s: {"Filters": [{"Key": "name", "Values": [s.name]}]}, "filters", besides=(batch, "secretsmanager:ListSecrets"), closed=ABROAD))
+    yield as_read(
+        Row(
+            batch,
+            lambda s: {"Filters": [{"Key": "name", "Values": [s.name]}]},
+            "filters",
+            besides=(batch, "secretsmanager:ListSecrets"),
+            closed=ABROAD,
+        )
+    )
 
 
 def value(scene: Scenario) -> dict:
@@ -105,7 +127,9 @@ def associate(scene: Scenario) -> None:
 
 
 def encrypt(scene: Scenario) -> None:
-    scene.notes["blob"] = base64.b64encode(scene.owner.kms.encrypt(KeyId=scene.key, Plaintext=b"text")["CiphertextBlob"]).decode()
+    scene.notes["blob"] = base64.b64encode(
+        scene.owner.kms.encrypt(KeyId=scene.key, Plaintext=b"text")["CiphertextBlob"]
+    ).decode()
 
 
 def claim_step(scene: Scenario) -> None:
@@ -124,8 +148,13 @@ def parameter_rows() -> Iterator[Row]:
 
     def read(operation: str, members: Any, **more: Any) -> Row:
         return row(
-            operation, lambda s: {**members(s), "WithDecryption": True}, key=DECRYPT, returns_value=True, closed=STEP + ABROAD,
-            **{"paths": ("user", "other account"), **more})
+            operation,
+            lambda s: {**members(s), "WithDecryption": True},
+            key=DECRYPT,
+            returns_value=True,
+            closed=STEP + ABROAD,
+            **{"paths": ("user", "other account"), **more},
+        )
 
     def tagged(scene: Scenario) -> dict:
         return {"ResourceType": "Parameter", "ResourceId": scene.parameter}
@@ -137,24 +166,47 @@ def parameter_rows() -> Iterator[Row]:
         return lambda scene: [equals(key, "true")]
 
     yield read("GetParameter", lambda s: {"Name": s.parameter}, paths=DIRECT)
-    yield read("GetParameter", lambda s: {"Name": f"arn:aws:ssm:{s.node.region}:{s.owner.number}:parameter{s.parameter}:old"}, variant="ARN, label")
+    yield read(
+        "GetParameter",
+        lambda s: {"Name": f"arn:aws:ssm:{s.node.region}:{s.owner.number}:parameter{s.parameter}:old"},
+        variant="ARN, label",
+    )
     yield read("GetParameters", lambda s: {"Names": ["/none", f"{s.parameter}:1"]})
     yield read("GetParameterHistory", lambda s: {"Name": s.parameter})
     yield read(
-        "GetParametersByPath", lambda s: {"Path": f"/{s.name}", "Recursive": True},
-        on=("ssm:GetParametersByPath", "ssm:GetParameter", "ssm:GetParameters"))
-    yield row(
-        "PutParameter", lambda s: {"Name": s.parameter, "Value": new_value(), "Overwrite": True}, key=("kms:Encrypt",),
-        conditions=flag("ssm:Overwrite"))
+        "GetParametersByPath",
+        lambda s: {"Path": f"/{s.name}", "Recursive": True},
+        on=("ssm:GetParametersByPath", "ssm:GetParameter", "ssm:GetParameters"),
+    )
     yield row(
         "PutParameter",
-        lambda s: {"Name": f"/{s.name}", "Value": new_value(), "Type": "SecureString", "KeyId": s.key, "Tags": TAGS, "Tier": "Advanced"},
-        variant="new", on=("ssm:PutParameter", "ssm:AddTagsToResource"), key=("kms:GenerateDataKey",), conditions=request_tags, is_new=True,
-        prepare=name_new)
+        lambda s: {"Name": s.parameter, "Value": new_value(), "Overwrite": True},
+        key=("kms:Encrypt",),
+        conditions=flag("ssm:Overwrite"),
+    )
+    yield row(
+        "PutParameter",
+        lambda s: {
+            "Name": f"/{s.name}",
+            "Value": new_value(),
+            "Type": "SecureString",
+            "KeyId": s.key,
+            "Tags": TAGS,
+            "Tier": "Advanced",
+        },
+        variant="new",
+        on=("ssm:PutParameter", "ssm:AddTagsToResource"),
+        key=("kms:GenerateDataKey",),
+        conditions=request_tags,
+        is_new=True,
+        prepare=name_new,
+    )
     yield row("LabelParameterVersion", lambda s: {"Name": s.parameter, "Labels": ["old"]})
     yield row("UnlabelParameterVersion", lambda s: {"Name": s.parameter, "Labels": ["old"], "ParameterVersion": 1})
     yield row("AddTagsToResource", lambda s: {**tagged(s), "Tags": TAGS}, conditions=request_tags)
-    yield row("RemoveTagsFromResource", lambda s: {**tagged(s), "TagKeys": ["team"]}, conditions=lambda s: request_tags(s)[1:])
+    yield row(
+        "RemoveTagsFromResource", lambda s: {**tagged(s), "TagKeys": ["team"]}, conditions=lambda s: request_tags(s)[1:]
+    )
     yield row("DeleteParameter", lambda s: {"Name": s.parameter})
     yield row("DeleteParameters", lambda s: {"Names": ["/a/none", s.parameter]})
 
@@ -164,15 +216,25 @@ ROWS = [
     *parameter_rows(),
     # Changes.
     Row(
-        "secretsmanager:CreateSecret", lambda s: {"Name": s.notes["new name"], "KmsKeyId": s.key, "Tags": TAGS, **value(s)},
-        on=("secretsmanager:CreateSecret", "secretsmanager:TagResource"), key=WRITE, conditions=request_tags, is_new=True, prepare=name_new_secret,
-        closed=STEP),
+        "secretsmanager:CreateSecret",
+        lambda s: {"Name": s.notes["new name"], "KmsKeyId": s.key, "Tags": TAGS, **value(s)},
+        on=("secretsmanager:CreateSecret", "secretsmanager:TagResource"),
+        key=WRITE,
+        conditions=request_tags,
+        is_new=True,
+        prepare=name_new_secret,
+        closed=STEP,
+    ),
     on_secret("PutSecretValue", value, key=WRITE),
     on_secret("UpdateSecret", value, variant="value", key=WRITE),
-    on_secret("UpdateSecret", lambda s: {"KmsKeyId": s.key, "ClientRequestToken": new_token()}, variant="key", key=WRITE),
     on_secret(
-        "UpdateSecretVersionStage", lambda s: {"VersionStage": "AWSCURRENT", "MoveToVersionId": s.previous, "RemoveFromVersionId": s.current},
-        conditions=lambda s: [equals("secretsmanager:VersionStage", "AWSCURRENT")]),
+        "UpdateSecret", lambda s: {"KmsKeyId": s.key, "ClientRequestToken": new_token()}, variant="key", key=WRITE
+    ),
+    on_secret(
+        "UpdateSecretVersionStage",
+        lambda s: {"VersionStage": "AWSCURRENT", "MoveToVersionId": s.previous, "RemoveFromVersionId": s.current},
+        conditions=lambda s: [equals("secretsmanager:VersionStage", "AWSCURRENT")],
+    ),
     on_secret("TagResource", lambda s: {"Tags": TAGS}, conditions=request_tags),
     on_secret("UntagResource", lambda s: {"TagKeys": ["team"]}, conditions=lambda s: request_tags(s)[1:]),
     on_secret("PutResourcePolicy", lambda s: {"ResourcePolicy": policy(let(s.owner.number, READ))}),
@@ -180,43 +242,85 @@ ROWS = [
     on_secret("RestoreSecret", around=deleted),
     on_secret("DeleteSecret", variant="scheduled"),
     on_secret(
-        "DeleteSecret", lambda s: {"ForceDeleteWithoutRecovery": True}, variant="forced",
-        conditions=lambda s: [{"Bool": {"secretsmanager:ForceDeleteWithoutRecovery": "true"}}]),
+        "DeleteSecret",
+        lambda s: {"ForceDeleteWithoutRecovery": True},
+        variant="forced",
+        conditions=lambda s: [{"Bool": {"secretsmanager:ForceDeleteWithoutRecovery": "true"}}],
+    ),
     # Rotation.
     on_secret(
-        "RotateSecret", lambda s: {"RotationLambdaARN": s.function, "ClientRequestToken": new_token()}, besides=("lambda:InvokeFunction",),
-        conditions=lambda s: [{"ArnEquals": {"secretsmanager:RotationLambdaARN": s.function}}], closed=STEP),
+        "RotateSecret",
+        lambda s: {"RotationLambdaARN": s.function, "ClientRequestToken": new_token()},
+        besides=("lambda:InvokeFunction",),
+        conditions=lambda s: [{"ArnEquals": {"secretsmanager:RotationLambdaARN": s.function}}],
+        closed=STEP,
+    ),
     on_secret("CancelRotateSecret", prepare=Scenario.start_rotation),
     on_secret("conclave:RetryRotation", on=("conclave:RetryRotation", ROTATE), prepare=Scenario.start_rotation),
-    on_secret("conclave:AbandonRotation", on=("conclave:AbandonRotation", "secretsmanager:CancelRotateSecret"), prepare=Scenario.start_rotation),
     on_secret(
-        "conclave:TestRotation", lambda s: {"FunctionName": s.function.split(":")[-1]}, on=("conclave:TestRotation", ROTATE),
-        besides=("lambda:InvokeFunction",), closed=STEP),
+        "conclave:AbandonRotation",
+        on=("conclave:AbandonRotation", "secretsmanager:CancelRotateSecret"),
+        prepare=Scenario.start_rotation,
+    ),
+    on_secret(
+        "conclave:TestRotation",
+        lambda s: {"FunctionName": s.function.split(":")[-1]},
+        on=("conclave:TestRotation", ROTATE),
+        besides=("lambda:InvokeFunction",),
+        closed=STEP,
+    ),
     Row(
-        "conclave:ReceiveInvocations", lambda s: {"ReceiptId": new_token(), "Functions": [s.function.split(":")[-1]]}, on=(),
-        besides=("conclave:ReceiveInvocations",), prepare=Scenario.start_rotation, paths=("user", "console", "role", "step"), closed=STEP),
+        "conclave:ReceiveInvocations",
+        lambda s: {"ReceiptId": new_token(), "Functions": [s.function.split(":")[-1]]},
+        on=(),
+        besides=("conclave:ReceiveInvocations",),
+        prepare=Scenario.start_rotation,
+        paths=("user", "console", "role", "step"),
+        closed=STEP,
+    ),
     Row(
-        "conclave:CompleteInvocation", lambda s: {"Id": s.notes["id"]}, on=(), besides=("conclave:CompleteInvocation",), prepare=claim_step,
-        paths=("user", "console", "role")),
+        "conclave:CompleteInvocation",
+        lambda s: {"Id": s.notes["id"]},
+        on=(),
+        besides=("conclave:CompleteInvocation",),
+        prepare=claim_step,
+        paths=("user", "console", "role"),
+    ),
     # Replicas.
     on_secret(
-        "ReplicateSecretToRegions", lambda s: {"AddReplicaRegions": [{"Region": AWAY}]}, key=DECRYPT,
-        conditions=lambda s: [{"ForAnyValue:StringEquals": {"secretsmanager:AddReplicaRegions": AWAY}}]),
+        "ReplicateSecretToRegions",
+        lambda s: {"AddReplicaRegions": [{"Region": AWAY}]},
+        key=DECRYPT,
+        conditions=lambda s: [{"ForAnyValue:StringEquals": {"secretsmanager:AddReplicaRegions": AWAY}}],
+    ),
     on_secret("RemoveRegionsFromReplication", lambda s: {"RemoveReplicaRegions": [AWAY]}, prepare=replicate),
     on_secret("StopReplicationToReplica", paths=REPLICAS),
     on_secret(
-        "AssociateCrossAccountReplica", lambda s: s.notes["replica"], on=("secretsmanager:AssociateCrossAccountReplica", READ), key=DECRYPT,
-        prepare=make_replica, closed=STEP + ABROAD),
+        "AssociateCrossAccountReplica",
+        lambda s: s.notes["replica"],
+        on=("secretsmanager:AssociateCrossAccountReplica", READ),
+        key=DECRYPT,
+        prepare=make_replica,
+        closed=STEP + ABROAD,
+    ),
     on_secret("DisassociateCrossAccountReplica", lambda s: s.notes["replica"], prepare=associate),
     # Keys: operations that return plaintext, make a key's values unreadable, or give others access to the key.
     on_key("Decrypt", lambda s: {"CiphertextBlob": s.notes["blob"]}, STEP, prepare=encrypt),
     Row(
-        "kms:ReEncrypt", lambda s: {"CiphertextBlob": s.notes["blob"], "DestinationKeyId": s.key}, on=("kms:ReEncryptFrom", "kms:ReEncryptTo"),
-        prepare=encrypt, closed=STEP),
+        "kms:ReEncrypt",
+        lambda s: {"CiphertextBlob": s.notes["blob"], "DestinationKeyId": s.key},
+        on=("kms:ReEncryptFrom", "kms:ReEncryptTo"),
+        prepare=encrypt,
+        closed=STEP,
+    ),
     on_key("GenerateDataKey", lambda s: {"KeySpec": "AES_256"}, STEP),
     on_key("CreateGrant", lambda s: {"GranteePrincipal": s.caller_arn, "Operations": ["Decrypt"]}, STEP),
     on_key("PutKeyPolicy", lambda s: {"PolicyName": "default", "Policy": policy(let(s.owner.number, "kms:*"))}),
-    on_key("TagResource", lambda s: {"Tags": [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in TAGS]}, conditions=request_tags),
+    on_key(
+        "TagResource",
+        lambda s: {"Tags": [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in TAGS]},
+        conditions=request_tags,
+    ),
     on_key("UntagResource", lambda s: {"TagKeys": ["team"]}),
     on_key("DisableKey"),
     on_key("ScheduleKeyDeletion"),
@@ -242,7 +346,10 @@ OTHERS = {
         AddPermission CreateFunction DeleteFunction GetFunction GetFunctionCodeSigningConfig GetFunctionConcurrency GetFunctionConfiguration GetPolicy
         Invoke ListFunctions ListTags ListVersionsByFunction RemovePermission TagResource UntagResource UpdateFunctionCode
         UpdateFunctionConfiguration""",
-    "sts": "AssumeRole AssumeRoleWithWebIdentity GetAccessKeyInfo GetCallerIdentity GetConsoleSession GetFederationToken GetSessionToken",
+    "sts": (
+        "AssumeRole AssumeRoleWithWebIdentity GetAccessKeyInfo GetCallerIdentity "
+        "GetConsoleSession GetFederationToken GetSessionToken"
+    ),
     "iam": """
         AddClientIDToOpenIDConnectProvider AddRoleToInstanceProfile AddUserToGroup AttachGroupPolicy AttachRolePolicy AttachUserPolicy
         CreateAccessKey CreateAccountAlias CreateGroup CreateInstanceProfile CreateOpenIDConnectProvider CreatePolicy CreatePolicyVersion
@@ -277,7 +384,9 @@ def test_every_server_operation_is_in_the_table(make_node):
     address = wait_for(lambda: file.exists() and file.read_text().strip(), 30, "the ops listener")
     # The server has a counter for each operation that it routes.
     with urlopen(f"http://{address}/metrics", timeout=30) as page:
-        counted = re.findall(r'^conclave_requests_total\{service="([^"]+)",operation="([^"]+)"', page.read().decode(), re.MULTILINE)
+        counted = re.findall(
+            r'^conclave_requests_total\{service="([^"]+)",operation="([^"]+)"', page.read().decode(), re.MULTILINE
+        )
     tested = {row.operation for row in ROWS}
     others = {f"{service}:{name}" for service, names in OTHERS.items() for name in names.split()}
     assert {":".join(pair) for pair in counted} - {"other:other"} == tested | others
@@ -285,7 +394,10 @@ def test_every_server_operation_is_in_the_table(make_node):
 
 
 MATRIX = [
-    pytest.param(row, path, id=" ".join(filter(None, (row.operation, row.variant, "-", path)))) for row in ROWS for path in row.paths or DIRECT]
+    pytest.param(row, path, id=" ".join(filter(None, (row.operation, row.variant, "-", path))))
+    for row in ROWS
+    for path in row.paths or DIRECT
+]
 
 
 def traits(row: Row, path: str) -> set:

@@ -1,4 +1,5 @@
 """`conclave dev`, as used by somebody who has just installed the program."""
+
 from __future__ import annotations
 
 import json
@@ -35,8 +36,12 @@ class Dev:
         self.shown = scratch / "shown"
         with open(self.shown, "wb") as shown:
             self.process = subprocess.Popen(
-                [executable(), "dev", *map(str, arguments)], env=plain_environment(TMPDIR=str(scratch), **environment), stdin=subprocess.DEVNULL,
-                stdout=shown, stderr=shown)
+                [executable(), "dev", *map(str, arguments)],
+                env=plain_environment(TMPDIR=str(scratch), **environment),
+                stdin=subprocess.DEVNULL,
+                stdout=shown,
+                stderr=shown,
+            )
         wait_for(lambda: "Ctrl-C" in self.text or self.process.poll() is not None, START_SECONDS, "the lines to paste")
         assert self.process.poll() is None, self.text
 
@@ -63,9 +68,19 @@ class Dev:
     def shell(self, *lines: str) -> str:
         """Runs `lines` in a separate shell that is already configured for AWS, and returns the output."""
         done = subprocess.run(
-            ["bash", "-e", "-c", "\n".join(lines)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
+            ["bash", "-e", "-c", "\n".join(lines)],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
             env=plain_environment(
-                PATH=f"{TOOLS}:{os.environ['PATH']}", HOME=str(self.scratch), AWS_PROFILE="work", AWS_PAGER="", NO_PROXY="127.0.0.1"))
+                PATH=f"{TOOLS}:{os.environ['PATH']}",
+                HOME=str(self.scratch),
+                AWS_PROFILE="work",
+                AWS_PAGER="",
+                NO_PROXY="127.0.0.1",
+            ),
+        )
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -110,7 +125,12 @@ def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]
     assert running.shell(running.lines[0], f'python -c "{boto3}"') == "something to hide\n"
     services = ("SECRETS_MANAGER", "SSM", "KMS", "IAM", "STS", "LAMBDA", "CLOUDTRAIL", "SIGNIN")
     stale = (*(f"AWS_ENDPOINT_URL_{service}" for service in services), "AWS_DEFAULT_PROFILE")
-    assert running.shell(*(f"export {name}=old" for name in stale), running.lines[0], *(f'printf %s "${name}"' for name in stale)) == ""
+    assert (
+        running.shell(
+            *(f"export {name}=old" for name in stale), running.lines[0], *(f'printf %s "${name}"' for name in stale)
+        )
+        == ""
+    )
     # Conclave's own commands find the node, too.
     root = re.search(r"AWS_ACCESS_KEY_ID=(.*)", running.environment_file.read_text())
     assert root and root.group(1) in running.shell(running.lines[0], f"{shlex.quote(str(executable()))} account list")
@@ -151,9 +171,13 @@ def test_directory_can_be_reused_after_a_crash(dev: Callable[..., Dev], tmp_path
     for server in taken:
         server.close()
     after = second.environment_file.read_text()
-    assert after != before and after.splitlines()[-2:] == before.splitlines()[-2:], "the port is another, and the key the same"
+    assert after != before and after.splitlines()[-2:] == before.splitlines()[-2:], (
+        "the port is another, and the key the same"
+    )
     assert after.count("https://") == before.count("https://") == 4
-    assert "something to hide" in second.shell(second.lines[0], "aws secretsmanager get-secret-value --secret-id my/first")
+    assert "something to hide" in second.shell(
+        second.lines[0], "aws secretsmanager get-secret-value --secret-id my/first"
+    )
     assert second.end(signal.SIGHUP) == 0
     assert (directory / "us-east-1" / "node-3" / "data" / "keyring").exists()
 
@@ -201,7 +225,9 @@ def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable
     assert "taken the ports" in refusal(conclave("dev", "--directory", directory))
     for server in taken:
         server.close()
-    assert [(first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)] == addresses
+    assert [
+        (first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)
+    ] == addresses
 
     # A node that has lost its data joins as a new node, and the other nodes' data is still available.
     shutil.rmtree(first.environment_file.parent / "node-2" / "data")
@@ -221,7 +247,9 @@ def test_crashed_node_is_restarted_but_a_stopped_one_is_not(dev: Callable[..., D
     crashed = running.pid()
     os.kill(crashed, signal.SIGKILL)
     node = wait_for(lambda: running.pid() != crashed and running.pid(), START_SECONDS, "the node to be started again")
-    wait_for((running.environment_file.parent / "node-1" / "data" / "address").exists, START_SECONDS, "the node to serve")
+    wait_for(
+        (running.environment_file.parent / "node-1" / "data" / "address").exists, START_SECONDS, "the node to serve"
+    )
     assert "by signal 9" in running.text
     running.shell(*running.lines)
     os.kill(node, signal.SIGTERM)
@@ -265,14 +293,26 @@ def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
 @LONG
 def test_follower_region_runner_uses_the_home_regions_key(tmp_path: Path) -> None:
     def script(name: str, *arguments: str) -> None:
-        environment = plain_environment(CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable())
-        subprocess.run([REPOSITORY / "Cluster" / name, *arguments], env=environment, stdin=subprocess.DEVNULL, check=True, timeout=170)
+        environment = plain_environment(
+            CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable()
+        )
+        subprocess.run(
+            [REPOSITORY / "Cluster" / name, *arguments],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            check=True,
+            timeout=170,
+        )
 
     folders = [tmp_path / region / "runner" for region in ("us-east-1", "eu-west-1")]
     try:
         script("up", "--nodes", "1", "--region", "us-east-1", "--region", "eu-west-1")
         runners = [int((folder / "pid").read_text()) for folder in folders]
-        wait_for(lambda: all("running functions" in (folder / "log").read_text() for folder in folders), START_SECONDS, "both runners")
+        wait_for(
+            lambda: all("running functions" in (folder / "log").read_text() for folder in folders),
+            START_SECONDS,
+            "both runners",
+        )
         keys = len({(folder / "credentials").read_text() for folder in folders})
         assert keys == 1
     finally:
@@ -288,7 +328,10 @@ def test_unrelated_or_unusable_directories_are_left_untouched(tmp_path: Path) ->
     assert [path.name for path in tmp_path.iterdir()] == ["env"]
 
 
-@pytest.mark.parametrize("options", [["--nodes", "0"], ["--nodes", "10"], ["--region", "../x"], ["--account", "1"], ["--allow-url-host", "a/b"]])
+@pytest.mark.parametrize(
+    "options",
+    [["--nodes", "0"], ["--nodes", "10"], ["--region", "../x"], ["--account", "1"], ["--allow-url-host", "a/b"]],
+)
 def test_invalid_options_leave_no_files(tmp_path: Path, options: list) -> None:
     refusal(conclave("dev", *options, TMPDIR=str(tmp_path)))
     assert not list(tmp_path.iterdir())
@@ -299,12 +342,19 @@ def test_nothing_is_created_if_stdout_is_closed(tmp_path: Path) -> None:
 
     def run_without_stdout(*arguments: Any) -> str:
         done = subprocess.run(
-            ["bash", "-c", '"$@" >&-', "bash", executable(), *map(str, arguments)], env=plain_environment(TMPDIR=str(tmp_path)),
-            stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, timeout=60)
+            ["bash", "-c", '"$@" >&-', "bash", executable(), *map(str, arguments)],
+            env=plain_environment(TMPDIR=str(tmp_path)),
+            stdin=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == 1, done.stderr
         return done.stderr
 
-    assert "nothing was made" in run_without_stdout("operator", "init", "--data-dir", tmp_path / "node", "--region", "us-east-1")
+    assert "nothing was made" in run_without_stdout(
+        "operator", "init", "--data-dir", tmp_path / "node", "--region", "us-east-1"
+    )
     assert "standard output" in run_without_stdout("dev")
     assert not list(tmp_path.iterdir())
 

@@ -1,4 +1,5 @@
 """Expiry dates from certificates and tokens in secret values, and from the tag conclave:expires."""
+
 from __future__ import annotations
 
 import json
@@ -29,7 +30,9 @@ DAY = 86_400
 LATER = NOW + 400 * DAY
 TAG = "conclave:expires"
 KEY = ec.generate_private_key(ec.SECP256R1())
-KEY_TEXT = KEY.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
+KEY_TEXT = KEY.private_bytes(
+    serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+).decode()
 
 
 def utc(seconds: int) -> datetime:
@@ -38,8 +41,12 @@ def utc(seconds: int) -> datetime:
 
 def certificate(end: int, start: int = NOW - 365 * DAY) -> str:
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "example.invalid")])
-    builder = x509.CertificateBuilder(name, name, KEY.public_key(), x509.random_serial_number()).not_valid_before(utc(start))
-    return builder.not_valid_after(utc(end)).sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
+    builder = x509.CertificateBuilder(name, name, KEY.public_key(), x509.random_serial_number()).not_valid_before(
+        utc(start)
+    )
+    return (
+        builder.not_valid_after(utc(end)).sign(KEY, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
+    )
 
 
 def expiry(node: Node, secret: str, **options: Any) -> float | None:
@@ -49,7 +56,9 @@ def expiry(node: Node, secret: str, **options: Any) -> float | None:
 
 
 def signer(node: Node, key: dict, service: str = "secretsmanager") -> Any:
-    return with_options(node.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"], service=service)
+    return with_options(
+        node.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"], service=service
+    )
 
 
 def operate(node: Node, *arguments: object) -> None:
@@ -97,17 +106,29 @@ def test_expiry_is_detected_in_certificates_and_tokens(node, store, issuer):
         "a certificate": (pem, LATER),
         "as bytes, with CR LF": (pem.replace("\n", "\r\n").encode(), LATER),
         "a four-digit year": (certificate(beyond_2049), beyond_2049),
-        "a chain behind its key": (KEY_TEXT + certificate(LATER + 9) + "subject=CN = Middle\n" + pem + certificate(LATER + 5), LATER),
+        "a chain behind its key": (
+            KEY_TEXT + certificate(LATER + 9) + "subject=CN = Middle\n" + pem + certificate(LATER + 5),
+            LATER,
+        ),
         "a token": (token + "\n", LATER + 1),
         "a member": (json.dumps({"user": "app", "token": token}), LATER + 1),
-        "nested, with escapes": (json.dumps({"token": token, "tls": [{"crt": pem}]}).replace("/", "\\/").replace("+", "\\u002B"), LATER),
+        "nested, with escapes": (
+            json.dumps({"token": token, "tls": [{"crt": pem}]}).replace("/", "\\/").replace("+", "\\u002B"),
+            LATER,
+        ),
         "the last of 130": (certificate(LATER + 1) * 129 + pem, LATER),
     }
     undated = {
-        "a key": KEY_TEXT, "a token without exp": issuer.token(exp=None), "a token in a sentence": f"It was {token} once.",
-        "half a certificate": pem[:300], "only beginnings": "-----BEGIN CERTIFICATE-----" * 2400, "too deep": "[" * 30_000 + json.dumps(token),
+        "a key": KEY_TEXT,
+        "a token without exp": issuer.token(exp=None),
+        "a token in a sentence": f"It was {token} once.",
+        "half a certificate": pem[:300],
+        "only beginnings": "-----BEGIN CERTIFICATE-----" * 2400,
+        "too deep": "[" * 30_000 + json.dumps(token),
     }
-    assert {case: expiry(node, store(value)) for case, (value, _) in dated.items()} == {case: end for case, (_, end) in dated.items()}
+    assert {case: expiry(node, store(value)) for case, (value, _) in dated.items()} == {
+        case: end for case, (_, end) in dated.items()
+    }
     assert [case for case, value in undated.items() if expiry(node, store(value))] == []
 
 
@@ -120,7 +141,9 @@ def test_expiry_follows_the_current_version(node, sm, store):
     assert expiry(node, arn) == LATER + 2
     plain = sm.put_secret_value(SecretId=arn, SecretString="plain")["VersionId"]
     assert expiry(node, arn) is None
-    sm.update_secret_version_stage(SecretId=arn, VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=plain)
+    sm.update_secret_version_stage(
+        SecretId=arn, VersionStage="AWSCURRENT", MoveToVersionId=first, RemoveFromVersionId=plain
+    )
     assert expiry(node, arn) == LATER
 
 
@@ -137,7 +160,9 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
     assert expiry(node, name) == LATER + 1
 
     operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
-    operate(node, "operator", "snapshot", "restore-secret", name, "--from", tmp_path / "snapshot", "--as", f"{name}.back")
+    operate(
+        node, "operator", "snapshot", "restore-secret", name, "--from", tmp_path / "snapshot", "--as", f"{name}.back"
+    )
     operate(node, "operator", "rotate-keys")
     assert expiry(node, f"{name}.back") == LATER + 1
 
@@ -151,7 +176,10 @@ def test_replicas_have_the_expiry_date(regions, node, sm, name):
     key = other.kms.create_key(Policy=key_policy(let(other.arn, "kms:*")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     sm.associate_cross_account_replica(SecretId=primary, CrossAccountReplicaARN=replica)
-    assert wait_for(lambda: expiry(node, replica, by=signer(node, other.credentials)), 30, "the replica's date") == LATER + 1
+    assert (
+        wait_for(lambda: expiry(node, replica, by=signer(node, other.credentials)), 30, "the replica's date")
+        == LATER + 1
+    )
 
 
 def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
@@ -180,13 +208,22 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
     last = findings.wait_for_finding(node, "secret-expiring", expiring[-1], confidential=True)
     assert last["severity"] == "advice" and utc(end).strftime("%Y-%m-%dT%H:%M:%SZ") in last["text"]
     assert last["expires"] == utc(end).strftime("%Y-%m-%dT%H:%M:%S.000Z")
-    assert (listed("secret-expiring"), listed("secret-expired"), findings.counted(node, "secret-expiring")) == (expiring, [expired], 3)
+    assert (listed("secret-expiring"), listed("secret-expired"), findings.counted(node, "secret-expiring")) == (
+        expiring,
+        [expired],
+        3,
+    )
 
     everything = {*expiring, mistyped, expired}
-    assert seen_by("secretsmanager:DescribeSecret") >= everything and not seen_by("secretsmanager:ListSecrets") & everything
+    assert (
+        seen_by("secretsmanager:DescribeSecret") >= everything
+        and not seen_by("secretsmanager:ListSecrets") & everything
+    )
     for file in filter(lambda path: path.is_file(), node.directory.rglob("*")):
         content = file.read_bytes()
-        assert struct.pack(">q", end * 1000) not in content and utc(end).strftime("%Y-%m-%dT%H:%M").encode() not in content, file
+        assert (
+            struct.pack(">q", end * 1000) not in content and utc(end).strftime("%Y-%m-%dT%H:%M").encode() not in content
+        ), file
 
     sm.put_secret_value(SecretId=expired, SecretString=certificate(LATER))
     sm.tag_resource(SecretId=mistyped, Tags=[{"Key": TAG, "Value": "2999-12-31"}])
@@ -219,11 +256,20 @@ def test_expiry_is_compatible_with_the_previous_release(tmp_path):
         regions.start(old)
 
     try:
-        old.client().create_secret(Name="from-old", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": HOME}])
-        new.client().create_secret(Name="from-new", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": AWAY}])
+        old.client().create_secret(
+            Name="from-old", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": HOME}]
+        )
+        new.client().create_secret(
+            Name="from-new", SecretString=certificate(LATER), AddReplicaRegions=[{"Region": AWAY}]
+        )
         for each in (new, old):
             regions.wait_until_delivered(each)
-        assert [expiry(each, secret) for each in (new, old) for secret in ("from-old", "from-new")] == [LATER, LATER, None, None]
+        assert [expiry(each, secret) for each in (new, old) for secret in ("from-old", "from-new")] == [
+            LATER,
+            LATER,
+            None,
+            None,
+        ]
 
         operate(old, "cluster", "upgrade", "--hold")
         restart(new.binary)
@@ -232,7 +278,10 @@ def test_expiry_is_compatible_with_the_previous_release(tmp_path):
         operate(old, "operator", "snapshot", "save", tmp_path / "snapshot")
         operate(old, "operator", "snapshot", "restore-secret", "held", "--from", tmp_path / "snapshot", "--as", "back")
         restart(last)
-        assert [old.client().get_secret_value(SecretId=secret)["SecretString"] for secret in ("held", "back")] == [value, value]
+        assert [old.client().get_secret_value(SecretId=secret)["SecretString"] for secret in ("held", "back")] == [
+            value,
+            value,
+        ]
 
         restart(new.binary)
         operate(old, "cluster", "upgrade", "--activate")

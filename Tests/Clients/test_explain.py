@@ -1,4 +1,5 @@
 """`conclave access explain`: why a call is denied or allowed, and what would change the decision."""
+
 from __future__ import annotations
 
 import json
@@ -22,8 +23,12 @@ READ = "secretsmanager:GetSecretValue"
 
 def iam(node: Node) -> Any:
     return boto3.client(
-        "iam", region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file,
-        aws_access_key_id=node.access_key_id, aws_secret_access_key=node.secret_access_key,
+        "iam",
+        region_name=node.region,
+        endpoint_url=node.endpoint,
+        verify=node.ca_file,
+        aws_access_key_id=node.access_key_id,
+        aws_secret_access_key=node.secret_access_key,
     )
 
 
@@ -51,7 +56,18 @@ def user(node: Node) -> Callable[..., str]:
 
 def run(node: Node, principal: str, action: str, resource: str, *more: str) -> subprocess.CompletedProcess:
     return conclave(
-        "access", "explain", "--data-dir", node.data, "--principal", principal, "--action", action, "--resource", resource, *more)
+        "access",
+        "explain",
+        "--data-dir",
+        node.data,
+        "--principal",
+        principal,
+        "--action",
+        action,
+        "--resource",
+        resource,
+        *more,
+    )
 
 
 def explain(node: Node, principal: str, action: str, resource: str, *more: str) -> dict:
@@ -67,7 +83,9 @@ def test_decision_matches_a_real_call(node, user, sm, secret):
     assert own.get_secret_value(SecretId=secret["Name"])["ARN"] == secret["ARN"]
     assert explain(node, arn, READ, secret["Name"])["decision"] == "allowed"
 
-    sm.put_resource_policy(SecretId=secret["Name"], ResourcePolicy=document({**allow("*"), "Effect": "Deny", "Principal": {"AWS": arn}}))
+    sm.put_resource_policy(
+        SecretId=secret["Name"], ResourcePolicy=document({**allow("*"), "Effect": "Deny", "Principal": {"AWS": arn}})
+    )
     with pytest.raises(own.exceptions.ClientError, match="explicit deny in a resource-based policy"):
         own.get_secret_value(SecretId=secret["Name"])
     answer = explain(node, arn, READ, secret["ARN"])
@@ -85,28 +103,32 @@ def test_text_output_says_what_to_change(node, user, secret):
         f"""REFUSED
   who   {arn}
   what  {READ}
-  on    {secret['ARN']}
+  on    {secret["ARN"]}
 
 No policy of the user {name} allows it.
 
 What would change the answer:
-- Statement 1 of the policy read of the user {name} allows the action on something else: let its Resource cover {secret['ARN']}, too.
+- Statement 1 of the policy read of the user {name} allows the action on something else: let its Resource cover {secret["ARN"]}, too.
 - Statement 2 of the policy read of the user {name} allows it only if this holds: StringEquals aws:ResourceTag/team."""
         f""" The request has no aws:ResourceTag/team.
-- Give the user {name} this policy: {{"Version":"2012-10-17","Statement":[{{"Effect":"Allow","Action":"{READ}","Resource":"{secret['ARN']}"}}]}}
-""")
+- Give the user {name} this policy: {{"Version":"2012-10-17","Statement":[{{"Effect":"Allow","Action":"{READ}","Resource":"{secret["ARN"]}"}}]}}
+"""
+    )
 
 
 def test_proposed_policy_grants_access(node, user, secret):
     arn = user()
     proposal = explain(node, arn, READ, secret["Name"])["changes"][-1]
     iam(node).put_user_policy(
-        UserName=arn.split("/")[-1], PolicyName="new", PolicyDocument=proposal[proposal.index("{"):])
+        UserName=arn.split("/")[-1], PolicyName="new", PolicyDocument=proposal[proposal.index("{") :]
+    )
     assert explain(node, arn, READ, secret["Name"])["decision"] == "allowed"
 
 
 def test_context_option_supplies_request_condition_keys(node, user, secret):
-    arn = user(allow("*"), {**allow("*"), "Effect": "Deny", "Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}})
+    arn = user(
+        allow("*"), {**allow("*"), "Effect": "Deny", "Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}}
+    )
     assert "--context aws:SourceIp=VALUE" in run(node, arn, READ, secret["Name"]).stdout
     for address, decision in (("10.1.2.3", "allowed"), ("192.0.2.1", "explicit_deny")):
         assert explain(node, arn, READ, secret["Name"], "--context", f"aws:SourceIp={address}")["decision"] == decision
@@ -143,12 +165,42 @@ def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, sec
         ("nobody", READ, "db", [], "'nobody' is not a principal: give the ARN of a user"),
         (f"arn:aws:iam::{ACCOUNT}:user/nobody", READ, "db", [], "has no user 'nobody'; 'aws iam list-users' shows"),
         (f"arn:aws:iam::{ACCOUNT}:root", "read", "db", [], "there is no action 'read': write it as policies do"),
-        (f"arn:aws:iam::{ACCOUNT}:root", "GetSecretValu", "db", [], "there is no action 'GetSecretValu': did you mean GetSecretValue?"),
-        (f"arn:aws:iam::{ACCOUNT}:root", "iam:CraeteUser", "db", [], "iam has no action 'CraeteUser': did you mean CreateUser?"),
-        (f"arn:aws:iam::{ACCOUNT}:root", "secretsmanager:Read", "db", [], "secretsmanager has no action 'Read': check the spelling"),
+        (
+            f"arn:aws:iam::{ACCOUNT}:root",
+            "GetSecretValu",
+            "db",
+            [],
+            "there is no action 'GetSecretValu': did you mean GetSecretValue?",
+        ),
+        (
+            f"arn:aws:iam::{ACCOUNT}:root",
+            "iam:CraeteUser",
+            "db",
+            [],
+            "iam has no action 'CraeteUser': did you mean CreateUser?",
+        ),
+        (
+            f"arn:aws:iam::{ACCOUNT}:root",
+            "secretsmanager:Read",
+            "db",
+            [],
+            "secretsmanager has no action 'Read': check the spelling",
+        ),
         (f"arn:aws:iam::{ACCOUNT}:root", READ, "*", [], "is done to one secret: name it with --resource"),
-        (f"arn:aws:iam::{ACCOUNT}:root", READ, "db", ["--context", "aws:SourceIp"], "'aws:SourceIp' is not a condition key with a value"),
-        (f"arn:aws:iam::{ACCOUNT}:root", READ, "db", ["--context", "SourceIp=1"], "'SourceIp' is not a condition key: write it as policies do"),
+        (
+            f"arn:aws:iam::{ACCOUNT}:root",
+            READ,
+            "db",
+            ["--context", "aws:SourceIp"],
+            "'aws:SourceIp' is not a condition key with a value",
+        ),
+        (
+            f"arn:aws:iam::{ACCOUNT}:root",
+            READ,
+            "db",
+            ["--context", "SourceIp=1"],
+            "'SourceIp' is not a condition key: write it as policies do",
+        ),
     ],
 )
 def test_invalid_arguments_get_a_helpful_error(node, principal, action, resource, more, sentence):
@@ -162,14 +214,27 @@ def test_documented_commands_let_an_application_read_one_secret(node, tmp_path):
     section = text.split("## One application, one secret")[1].split("## ")[0]
     commands = [line.strip() for line in section.replace("\\\n", " ").splitlines() if line.startswith("    ")]
     assert len(commands) == 5
-    environment = {**node.client_environment(), "HOME": str(tmp_path), "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin"}
+    environment = {
+        **node.client_environment(),
+        "HOME": str(tmp_path),
+        "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
+    }
 
     def shell(command: str) -> dict:
-        done = subprocess.run(["bash", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            ["bash", "-c", command],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == 0, f"{command}\n{done.stderr}"
         return json.loads(done.stdout or "{}")
 
     *setup, read = commands
     key = [shell(command) for command in setup][-1]["AccessKey"]
-    read = read.replace("AKIA...", key["AccessKeyId"]).replace("SECRET_ACCESS_KEY=...", f"SECRET_ACCESS_KEY={key['SecretAccessKey']}")
+    read = read.replace("AKIA...", key["AccessKeyId"]).replace(
+        "SECRET_ACCESS_KEY=...", f"SECRET_ACCESS_KEY={key['SecretAccessKey']}"
+    )
     assert shell(read)["SecretString"] == "s3cret"

@@ -1,4 +1,5 @@
 """`conclave access explain` reaches the same decision as the real call, for any caller and any policies."""
+
 from __future__ import annotations
 
 import random
@@ -31,11 +32,15 @@ class Scene:
         iam = self.iam
         kms = node.client(service="kms")
         tags = [{"Key": "team", "Value": "red"}]
-        self.policy = iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))["Policy"]["Arn"]
+        self.policy = iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))["Policy"][
+            "Arn"
+        ]
         ann = user(node)
         iam.attach_user_policy(UserName=ann.arn.split("/")[-1], PolicyArn=self.policy)
         trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}})
-        self.role = iam.create_role(RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=trust, Tags=tags)["Role"]["Arn"]
+        self.role = iam.create_role(RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=trust, Tags=tags)[
+            "Role"
+        ]["Arn"]
         iam.attach_role_policy(RoleName=self.name, PolicyArn=self.policy)
         session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=self.role, RoleSessionName="session")
         self.callers = {ann.arn: ann.credentials, session["AssumedRoleUser"]["Arn"]: session["Credentials"]}
@@ -44,10 +49,13 @@ class Scene:
         self.alias = f"alias/{self.name}"
         kms.create_alias(AliasName=self.alias, TargetKeyId=self.key)
         self.secret = node.client().create_secret(Name=self.name, SecretString="x", KmsKeyId=self.key, Tags=tags)["ARN"]
-        node.client(service="ssm").put_parameter(Name=f"/{self.name}/one", Value="x", Type="SecureString", KeyId=self.alias, Tags=tags)
+        node.client(service="ssm").put_parameter(
+            Name=f"/{self.name}/one", Value="x", Type="SecureString", KeyId=self.alias, Tags=tags
+        )
         self.function = register(node, Tags={"team": "red"})
         node.client(service="lambda").add_permission(
-            FunctionName=self.function, StatementId="ann", Action="lambda:GetFunction", Principal=ann.arn)
+            FunctionName=self.function, StatementId="ann", Action="lambda:GetFunction", Principal=ann.arn
+        )
         self.clients = {}
 
     def calls(self):
@@ -60,8 +68,16 @@ class Scene:
             (READ, name, {"SecretId": name}),
             ("secretsmanager:DescribeSecret", self.secret, {"SecretId": self.secret}),
             ("secretsmanager:CreateSecret", name, {"Name": name}),
-            ("secretsmanager:ValidateResourcePolicy", name, {"SecretId": name, "ResourcePolicy": policy(let(ACCOUNT, READ))}),
-            ("ssm:GetParameter", f"arn:aws:ssm:{self.node.region}:{ACCOUNT}:parameter{parameter}", {"Name": parameter, "WithDecryption": True}),
+            (
+                "secretsmanager:ValidateResourcePolicy",
+                name,
+                {"SecretId": name, "ResourcePolicy": policy(let(ACCOUNT, READ))},
+            ),
+            (
+                "ssm:GetParameter",
+                f"arn:aws:ssm:{self.node.region}:{ACCOUNT}:parameter{parameter}",
+                {"Name": parameter, "WithDecryption": True},
+            ),
             ("ssm:GetParameter", f"/{name}/one", {"Name": f"/{name}/one", "WithDecryption": True}),
             ("ssm:GetParametersByPath", f"/{name}/", {"Path": f"/{name}/"}),
             ("iam:GetPolicy", MANAGED, {"PolicyArn": MANAGED}),
@@ -79,7 +95,9 @@ class Scene:
         ]
 
     def differences(self, caller, *statements):
-        version = self.iam.create_policy_version(PolicyArn=self.policy, PolicyDocument=policy(*statements), SetAsDefault=True)["PolicyVersion"]
+        version = self.iam.create_policy_version(
+            PolicyArn=self.policy, PolicyDocument=policy(*statements), SetAsDefault=True
+        )["PolicyVersion"]
         self.iam.delete_policy_version(PolicyArn=self.policy, VersionId=f"v{int(version['VersionId'][1:]) - 1}")
         found = []
         for action, resource, members in self.calls():
@@ -96,9 +114,15 @@ class Scene:
 
     def conditions(self):
         facts = {
-            "aws:ResourceTag/team": "red", "aws:ResourceAccount": ACCOUNT, "iam:PermissionsBoundary": MANAGED, "kms:RequestAlias": self.alias,
-            "kms:CallerAccount": ACCOUNT, "kms:EncryptionAlgorithm": "SYMMETRIC_DEFAULT", "secretsmanager:Name": self.name,
-            "aws:PrincipalType": "User"}
+            "aws:ResourceTag/team": "red",
+            "aws:ResourceAccount": ACCOUNT,
+            "iam:PermissionsBoundary": MANAGED,
+            "kms:RequestAlias": self.alias,
+            "kms:CallerAccount": ACCOUNT,
+            "kms:EncryptionAlgorithm": "SYMMETRIC_DEFAULT",
+            "secretsmanager:Name": self.name,
+            "aws:PrincipalType": "User",
+        }
         return [{key: value} for key, value in facts.items()]
 
 
@@ -117,12 +141,24 @@ def test_explain_agrees_when_everything_is_allowed(scene, caller):
 
 
 def test_explain_agrees_on_conditional_permissions(scene):
-    facts = [fact for fact in scene.conditions() if not {"aws:ResourceAccount", "aws:PrincipalType", "aws:ResourceTag/team"} & set(fact)]
-    assert scene.differences(next(iter(scene.callers)), *(statement("Allow", "*", Condition={"StringEquals": fact}) for fact in facts)) == []
+    facts = [
+        fact
+        for fact in scene.conditions()
+        if not {"aws:ResourceAccount", "aws:PrincipalType", "aws:ResourceTag/team"} & set(fact)
+    ]
+    assert (
+        scene.differences(
+            next(iter(scene.callers)), *(statement("Allow", "*", Condition={"StringEquals": fact}) for fact in facts)
+        )
+        == []
+    )
 
 
 def test_explain_agrees_when_a_second_required_permission_is_denied(scene):
-    denials = statement("Deny", [READ, "secretsmanager:PutResourcePolicy"]), statement("Deny", "kms:UpdateAlias", scene.key)
+    denials = (
+        statement("Deny", [READ, "secretsmanager:PutResourcePolicy"]),
+        statement("Deny", "kms:UpdateAlias", scene.key),
+    )
     assert scene.differences(next(iter(scene.callers)), statement("Allow", "*"), *denials) == []
 
 
@@ -130,12 +166,24 @@ def test_explain_agrees_when_a_second_required_permission_is_denied(scene):
 def test_explain_agrees_on_random_policies(scene, seed):
     rng = random.Random(seed)
     actions = [action for action, _, _ in scene.calls()]
-    resources = [scene.secret, scene.key, scene.role, scene.function, MANAGED, "arn:aws:kms:*:*:alias/*", "arn:aws:ssm:*:*:*"]
+    resources = [
+        scene.secret,
+        scene.key,
+        scene.role,
+        scene.function,
+        MANAGED,
+        "arn:aws:kms:*:*:alias/*",
+        "arn:aws:ssm:*:*:*",
+    ]
 
     def random_statement(effect):
-        result = statement(effect, rng.choice(["*", rng.sample(actions, 6)]), rng.choice(["*", rng.sample(resources, 3)]))
+        result = statement(
+            effect, rng.choice(["*", rng.sample(actions, 6)]), rng.choice(["*", rng.sample(resources, 3)])
+        )
         if effect == "Deny" or rng.random() < 0.6:
-            result["Condition"] = {rng.choice(["StringEquals", "StringEquals", "StringNotEquals"]): rng.choice(scene.conditions())}
+            result["Condition"] = {
+                rng.choice(["StringEquals", "StringEquals", "StringNotEquals"]): rng.choice(scene.conditions())
+            }
         return result
 
     statements = [random_statement(effect) for effect in ("Allow", "Allow", "Allow", "Deny")]
@@ -145,15 +193,26 @@ def test_explain_agrees_on_random_policies(scene, seed):
 def test_session_tags_must_be_allowed_by_the_trust_policy(node, scene):
     ann = user(node, "sts:*")
     sts = as_somebody(node, ann.credentials, "sts")
-    assert outcome(sts.assume_role, RoleArn=scene.role, RoleSessionName="session", Tags=[{"Key": "a", "Value": "b"}]) == "AccessDenied"
+    assert (
+        outcome(sts.assume_role, RoleArn=scene.role, RoleSessionName="session", Tags=[{"Key": "a", "Value": "b"}])
+        == "AccessDenied"
+    )
     assert explain(node, ann.arn, "sts:TagSession", scene.role)["decision"] == "implicit_deny"
 
 
 def test_function_of_another_account_is_denied(node, scene):
     other = neighbour(node)
-    node.client(service="lambda").add_permission(FunctionName=scene.function, StatementId="other", Action="lambda:GetFunction", Principal=other.arn)
-    assert outcome(as_somebody(node, other.credentials, "lambda").get_function, FunctionName=scene.function) == "AccessDeniedException"
-    assert explain(node, other.arn, "lambda:GetFunction", scene.function)["reason"] == "Functions can only be reached from their own account."
+    node.client(service="lambda").add_permission(
+        FunctionName=scene.function, StatementId="other", Action="lambda:GetFunction", Principal=other.arn
+    )
+    assert (
+        outcome(as_somebody(node, other.credentials, "lambda").get_function, FunctionName=scene.function)
+        == "AccessDeniedException"
+    )
+    assert (
+        explain(node, other.arn, "lambda:GetFunction", scene.function)["reason"]
+        == "Functions can only be reached from their own account."
+    )
 
 
 def test_short_names_are_expanded(node, scene):
@@ -169,8 +228,14 @@ def test_short_names_are_expanded(node, scene):
         ("InvokeFunction", scene.function.split(":")[-1], ("lambda:InvokeFunction", scene.function)),
     ]:
         answer = explain(node, ann.split("/")[-1], action, resource)
-        assert (answer["principal"], answer["action"], answer["resource"], answer["decision"]) == (ann, *whole, "allowed")
-    assert f"2 callers have the name '{scene.name}': give an ARN, such as {scene.bounded} or" in refusal(run(node, scene.name, READ, "db"))
+        assert (answer["principal"], answer["action"], answer["resource"], answer["decision"]) == (
+            ann,
+            *whole,
+            "allowed",
+        )
+    assert f"2 callers have the name '{scene.name}': give an ARN, such as {scene.bounded} or" in refusal(
+        run(node, scene.name, READ, "db")
+    )
 
 
 def test_explain_refuses_an_action_that_a_grant_decides(node, scene):

@@ -4,6 +4,7 @@ the waits overlap.
 Other findings are checked by the tests that cause their faults: test_backups, test_regions, test_database_rotation and
 others.
 """
+
 from __future__ import annotations
 
 import shlex
@@ -27,7 +28,10 @@ pytestmark = pytest.mark.about("seals", "backups", "rotation", "iam")
 
 EVERYBODY = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}
 PROVIDER = {
-    "Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/id.example.org"}}
+    "Effect": "Allow",
+    "Action": "sts:AssumeRoleWithWebIdentity",
+    "Principal": {"Federated": f"arn:aws:iam::{ACCOUNT}:oidc-provider/id.example.org"},
+}
 
 
 # A node with open roles, a rotation without a runner, a lost seal key and a missing snapshot directory.
@@ -37,7 +41,10 @@ class FaultyNode:
         self.away = directory / "unmounted"
         self.key = directory / "outside.key"
         self.snapshots.mkdir()
-        self.node = Node(directory / "node", options=[*WATCHED, "--short-schedules", "true", "--snapshot-directory", str(self.snapshots)])
+        self.node = Node(
+            directory / "node",
+            options=[*WATCHED, "--short-schedules", "true", "--snapshot-directory", str(self.snapshots)],
+        )
 
     def begin(self) -> None:
         node = self.node
@@ -48,9 +55,15 @@ class FaultyNode:
         self.fresh = status(node)["findings"]
 
         self.secret = client.create_secret(Name="waits", SecretString=new_value())["ARN"]
-        client.rotate_secret(SecretId=self.secret, RotationLambdaARN=register(node), RotationRules={"ScheduleExpression": "rate(5 seconds)"})
-        self.roles = [iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
-                      for name, trust in (("accounts", EVERYBODY), ("subjects", PROVIDER))]
+        client.rotate_secret(
+            SecretId=self.secret,
+            RotationLambdaARN=register(node),
+            RotationRules={"ScheduleExpression": "rate(5 seconds)"},
+        )
+        self.roles = [
+            iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
+            for name, trust in (("accounts", EVERYBODY), ("subjects", PROVIDER))
+        ]
 
         follow(wait_for_finding(node, "backup-unscheduled"))
         wait_for(lambda: "proved_at" in schedule(node), SECONDS, "a snapshot and its proof")
@@ -83,7 +96,10 @@ def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
     (accounts, subjects) = troubled.roles
     assert "Every account" in wait_for_finding(node, "role-open", accounts)["text"]
     finding = wait_for_finding(node, "role-open", subjects)
-    assert "id.example.org:sub" in finding["text"] and "update-assume-role-policy --role-name subjects " in finding["advice"]
+    assert (
+        "id.example.org:sub" in finding["text"]
+        and "update-assume-role-policy --role-name subjects " in finding["advice"]
+    )
     iam = node.client(service="iam")
     iam.delete_role(RoleName="accounts")
     closed = policy({**PROVIDER, "Condition": {"StringEquals": {"id.example.org:sub": "app"}}})
@@ -93,7 +109,9 @@ def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
 
 def test_missing_key_of_the_only_seal_raises_a_critical_finding(troubled: FaultyNode) -> None:
     finding = wait_for_finding(troubled.node, "seal-failing", "seal outside of node 1")
-    assert finding["severity"] == "critical" and "put it back" in finding["text"] and "do not restart" in finding["text"]
+    assert (
+        finding["severity"] == "critical" and "put it back" in finding["text"] and "do not restart" in finding["text"]
+    )
     assert operator(troubled.node, "seal", "test").returncode == 1
     troubled.key.with_suffix(".lost").rename(troubled.key)
     follow(finding, troubled.node)
@@ -112,9 +130,17 @@ def test_missing_snapshot_directory_raises_a_finding(troubled: FaultyNode) -> No
 @LONG
 def test_a_rotation_without_a_runner_becomes_overdue(troubled: FaultyNode, tmp_path: Path) -> None:
     node = troubled.node
-    assert wait_for_finding(node, "rotation-overdue", troubled.secret)["advice"] == f"conclave rotation show {troubled.secret}"
-    assert wait_for_finding(node, "rotation-no-runner", f"account {ACCOUNT}")["advice"] == "conclave function runner --work-dir ~/conclave-runner"
-    assert "\x1b[33mwaiting\x1b[0m" in run_in_terminal("rotation", "list", **{**node.client_environment(), "TERM": "xterm", "NO_COLOR": ""})
+    assert (
+        wait_for_finding(node, "rotation-overdue", troubled.secret)["advice"]
+        == f"conclave rotation show {troubled.secret}"
+    )
+    assert (
+        wait_for_finding(node, "rotation-no-runner", f"account {ACCOUNT}")["advice"]
+        == "conclave function runner --work-dir ~/conclave-runner"
+    )
+    assert "\x1b[33mwaiting\x1b[0m" in run_in_terminal(
+        "rotation", "list", **{**node.client_environment(), "TERM": "xterm", "NO_COLOR": ""}
+    )
     with running(node, tmp_path):
         for code in ("rotation-no-runner", "rotation-overdue"):
             wait_for_no_finding(node, code)

@@ -1,4 +1,5 @@
 """Clients that sign requests differently from botocore, and proxies between a client and the node."""
+
 from __future__ import annotations
 
 import json
@@ -27,7 +28,9 @@ def foreign(request, node):
 def test_other_sdks_can_write_and_read(node, foreign):
     name = new_name()
     value = new_value()
-    created = ask(node, foreign("CreateSecret", {"Name": name, "SecretString": value, "ClientRequestToken": new_token()}))
+    created = ask(
+        node, foreign("CreateSecret", {"Name": name, "SecretString": value, "ClientRequestToken": new_token()})
+    )
     assert created.status == 200, created.body
     assert ask(node, foreign("GetSecretValue", {"SecretId": name})).json["SecretString"] == value
 
@@ -48,7 +51,11 @@ def test_unsigned_content_type_is_still_checked(node, foreign):
     "added",
     [
         [("X-Amz-Cf-Id", "zkSfiDDfgMI4BrLmsBfDfl6xRY6mVJGkcqyAw=="), ("Via", "2.0 x.cloudfront.net (CloudFront)")],
-        [("X-Amzn-Trace-Id", "Root=1-2-3"), ("X-Amzn-Tls-Version", "TLSv1.3"), ("X-Amzn-Tls-Cipher-Suite", "TLS_AES_128_GCM_SHA256")],
+        [
+            ("X-Amzn-Trace-Id", "Root=1-2-3"),
+            ("X-Amzn-Tls-Version", "TLSv1.3"),
+            ("X-Amzn-Tls-Cipher-Suite", "TLS_AES_128_GCM_SHA256"),
+        ],
         [("X-Forwarded-For", "192.0.2.1"), ("X-Forwarded-Proto", "https"), ("X-Real-Ip", "192.0.2.1")],
     ],
     ids=["CloudFront", "AWS load balancer", "nginx"],

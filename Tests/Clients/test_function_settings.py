@@ -1,4 +1,5 @@
 """A function's optional settings: the ones that are only stored, the ones that are rejected, and its KMS key."""
+
 from __future__ import annotations
 
 import json
@@ -21,17 +22,28 @@ INVALID = "InvalidParameterValueException"
 VARIABLES = {"HOST": "db.example.org"}
 STORED = {
     "VpcConfig": {"SubnetIds": ["subnet-b", "subnet-a"], "SecurityGroupIds": ["sg-a"], "Ipv6AllowedForDualStack": True},
-    "FileSystemConfigs": [{"Arn": f"arn:aws:elasticfilesystem:us-east-1:{ACCOUNT}:access-point/fsap-1", "LocalMountPath": "/mnt/a"}],
+    "FileSystemConfigs": [
+        {"Arn": f"arn:aws:elasticfilesystem:us-east-1:{ACCOUNT}:access-point/fsap-1", "LocalMountPath": "/mnt/a"}
+    ],
     "DeadLetterConfig": {"TargetArn": f"arn:aws:sqs:us-east-1:{ACCOUNT}:failed"},
     "TracingConfig": {"Mode": "Active"},
     "EphemeralStorage": {"Size": 2048},
     "SnapStart": {"ApplyOn": "PublishedVersions"},
-    "LoggingConfig": {"LogFormat": "JSON", "ApplicationLogLevel": "DEBUG", "SystemLogLevel": "WARN", "LogGroup": "/shop"},
+    "LoggingConfig": {
+        "LogFormat": "JSON",
+        "ApplicationLogLevel": "DEBUG",
+        "SystemLogLevel": "WARN",
+        "LogGroup": "/shop",
+    },
     "TenancyConfig": {"TenantIsolationMode": "PER_TENANT"},
     "DurableConfig": {"ExecutionTimeout": 60, "RetentionPeriodInDays": 7},
-    "CapacityProviderConfig": {"LambdaManagedInstancesCapacityProviderConfig": {
-        "CapacityProviderArn": f"arn:aws:lambda:us-east-1:{ACCOUNT}:capacity-provider:a", "PerExecutionEnvironmentMaxConcurrency": 4,
-        "ExecutionEnvironmentMemoryGiBPerVCpu": 2.5}},
+    "CapacityProviderConfig": {
+        "LambdaManagedInstancesCapacityProviderConfig": {
+            "CapacityProviderArn": f"arn:aws:lambda:us-east-1:{ACCOUNT}:capacity-provider:a",
+            "PerExecutionEnvironmentMaxConcurrency": 4,
+            "ExecutionEnvironmentMemoryGiBPerVCpu": 2.5,
+        }
+    },
     "RuntimeConfig": {"RuntimeArn": f"arn:aws:lambda:us-east-1:{ACCOUNT}:runtime/custom", "RuntimeAlias": "live"},
     "AcceleratorConfig": {"AcceleratorMemorySize": 3},
 }
@@ -48,38 +60,79 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
     functions.tag_resource(Resource=arn, Tags={"a": "b"})
     found = functions.get_function(FunctionName=arn)["Configuration"]
     assert {name: found[name] for name in STORED} == {
-        **STORED, "VpcConfig": {**STORED["VpcConfig"], "VpcId": ""}, "SnapStart": {**STORED["SnapStart"], "OptimizationStatus": "Off"}}
+        **STORED,
+        "VpcConfig": {**STORED["VpcConfig"], "VpcId": ""},
+        "SnapStart": {**STORED["SnapStart"], "OptimizationStatus": "Off"},
+    }
 
     found = functions.update_function_configuration(
-        FunctionName=arn, VpcConfig={"SubnetIds": [], "SecurityGroupIds": []}, FileSystemConfigs=[], DeadLetterConfig={"TargetArn": ""},
-        ImageConfig={}, KMSKeyArn="", LoggingConfig={"LogFormat": "JSON"})
+        FunctionName=arn,
+        VpcConfig={"SubnetIds": [], "SecurityGroupIds": []},
+        FileSystemConfigs=[],
+        DeadLetterConfig={"TargetArn": ""},
+        ImageConfig={},
+        KMSKeyArn="",
+        LoggingConfig={"LogFormat": "JSON"},
+    )
     assert not {"VpcConfig", "FileSystemConfigs", "DeadLetterConfig", "KMSKeyArn"} & set(found)
     assert found["LoggingConfig"] == {
-        "LogFormat": "JSON", "ApplicationLogLevel": "INFO", "SystemLogLevel": "INFO", "LogGroup": f"/aws/lambda/{found['FunctionName']}"}
+        "LogFormat": "JSON",
+        "ApplicationLogLevel": "INFO",
+        "SystemLogLevel": "INFO",
+        "LogGroup": f"/aws/lambda/{found['FunctionName']}",
+    }
 
 
 def test_empty_security_settings_and_image_and_version_settings_are_accepted(node, functions):
     code = {"ZipFile": zipped({"a.py": ""}), "SourceKMSKeyArn": ""}
     image = {"EntryPoint": ["a"], "Command": ["b"], "WorkingDirectory": "/c"}
     arn = functions.create_function(
-        FunctionName=new_name("f"), Role=make_role(node), Runtime="python3.12", Handler="a.b", Code=code, CodeSigningConfigArn="",
-        PackageType="Image", ImageConfig=image, PublishTo="LATEST_PUBLISHED")["FunctionArn"]
-    assert functions.update_function_code(FunctionName=arn, **code, PublishTo="LATEST_PUBLISHED")["ImageConfigResponse"] == {"ImageConfig": image}
-    empty = {name: {} for name in ("ImageConfig", "DurableConfig", "CapacityProviderConfig", "RuntimeConfig", "AcceleratorConfig")}
+        FunctionName=new_name("f"),
+        Role=make_role(node),
+        Runtime="python3.12",
+        Handler="a.b",
+        Code=code,
+        CodeSigningConfigArn="",
+        PackageType="Image",
+        ImageConfig=image,
+        PublishTo="LATEST_PUBLISHED",
+    )["FunctionArn"]
+    assert functions.update_function_code(FunctionName=arn, **code, PublishTo="LATEST_PUBLISHED")[
+        "ImageConfigResponse"
+    ] == {"ImageConfig": image}
+    empty = {
+        name: {}
+        for name in ("ImageConfig", "DurableConfig", "CapacityProviderConfig", "RuntimeConfig", "AcceleratorConfig")
+    }
     assert not {"ImageConfigResponse", *empty} & set(functions.update_function_configuration(FunctionName=arn, **empty))
 
 
 def test_unsupported_or_invalid_settings_are_rejected(node, functions):
     code = {"ZipFile": zipped({"a.py": ""})}
-    members = {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "python3.12", "Handler": "a.b", "Code": code}
+    members = {
+        "FunctionName": new_name("f"),
+        "Role": make_role(node),
+        "Runtime": "python3.12",
+        "Handler": "a.b",
+        "Code": code,
+    }
     for wrong, words in (
-        ({"CodeSigningConfigArn": "arn:aws:lambda:us-east-1:1:code-signing-config:csc-1"}, "Leave CodeSigningConfigArn out"),
+        (
+            {"CodeSigningConfigArn": "arn:aws:lambda:us-east-1:1:code-signing-config:csc-1"},
+            "Leave CodeSigningConfigArn out",
+        ),
         ({"Code": {**code, "SourceKMSKeyArn": make_key(node)}}, "Leave SourceKMSKeyArn out"),
         ({"Code": {"ImageUri": "example.org/a"}, "PackageType": "Image"}, "neither S3 nor images"),
         ({"ImageConfig": {"Command": ["a" * 20_000]}}, "16 KiB at most"),
         ({"KMSKeyArn": "alias/mine"}, "must be the ARN of a KMS key of this account"),
-        ({"KMSKeyArn": f"arn:aws:kms:{node.region}:210987654321:key/11111111-2222-3333-4444-555555555555"}, "of this account"),
-        ({"KMSKeyArn": f"arn:aws:kms:{node.region}:{ACCOUNT}:key/11111111-2222-3333-4444-555555555555"}, "does not exist"),
+        (
+            {"KMSKeyArn": f"arn:aws:kms:{node.region}:210987654321:key/11111111-2222-3333-4444-555555555555"},
+            "of this account",
+        ),
+        (
+            {"KMSKeyArn": f"arn:aws:kms:{node.region}:{ACCOUNT}:key/11111111-2222-3333-4444-555555555555"},
+            "does not exist",
+        ),
     ):
         with refusal(INVALID, containing=[words]):
             functions.create_function(**{**members, **wrong})
@@ -97,10 +150,19 @@ def test_kms_key_controls_who_can_set_and_read_variables(node, functions):
 
     keyless = user_clients(node, "lambda:*")("lambda")
     answers = [
-        keyless.get_function(FunctionName=arn)["Configuration"], keyless.list_versions_by_function(FunctionName=arn)["Versions"][0],
+        keyless.get_function(FunctionName=arn)["Configuration"],
+        keyless.list_versions_by_function(FunctionName=arn)["Versions"][0],
         keyless.update_function_configuration(FunctionName=arn, Timeout=9, KMSKeyArn=key),
-        *(one for page in keyless.get_paginator("list_functions").paginate() for one in page["Functions"] if one["FunctionArn"] == arn)]
-    assert [(list(one["Environment"]), one["Environment"]["Error"]["ErrorCode"]) for one in answers] == [(["Error"], "AccessDeniedException")] * 4
+        *(
+            one
+            for page in keyless.get_paginator("list_functions").paginate()
+            for one in page["Functions"]
+            if one["FunctionArn"] == arn
+        ),
+    ]
+    assert [(list(one["Environment"]), one["Environment"]["Error"]["ErrorCode"]) for one in answers] == [
+        (["Error"], "AccessDeniedException")
+    ] * 4
     with refusal("AccessDeniedException", containing=["kms:Decrypt"], status=403):
         keyless.update_function_configuration(FunctionName=arn, KMSKeyArn="")
     with refusal("AccessDeniedException", containing=["kms:Encrypt"], status=403):
@@ -116,11 +178,24 @@ def test_key_policy_can_restrict_the_key_to_lambda(node):
     name = new_name("f")
     condition = {
         "kms:ViaService": f"lambda.{node.region}.amazonaws.com",
-        "kms:EncryptionContext:aws:lambda:FunctionArn": f"arn:aws:lambda:{node.region}:{ACCOUNT}:function:{name}"}
-    key = make_key(node, {"Effect": "Allow", "Principal": "*", "Action": "kms:*crypt", "Resource": "*", "Condition": {"StringEquals": condition}})
+        "kms:EncryptionContext:aws:lambda:FunctionArn": f"arn:aws:lambda:{node.region}:{ACCOUNT}:function:{name}",
+    }
+    key = make_key(
+        node,
+        {
+            "Effect": "Allow",
+            "Principal": "*",
+            "Action": "kms:*crypt",
+            "Resource": "*",
+            "Condition": {"StringEquals": condition},
+        },
+    )
     functions = user_clients(node, "lambda:*")("lambda")
     change = {"KMSKeyArn": key, "Environment": {"Variables": VARIABLES}}
-    assert functions.update_function_configuration(FunctionName=register(node, FunctionName=name), **change)["Environment"] == change["Environment"]
+    assert (
+        functions.update_function_configuration(FunctionName=register(node, FunctionName=name), **change)["Environment"]
+        == change["Environment"]
+    )
     with refusal("AccessDeniedException", status=403):
         functions.update_function_configuration(FunctionName=register(node), **change)
 
@@ -145,7 +220,10 @@ def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node
     kms.disable_key(KeyId=key)
     assert f"unable to decrypt the environment variables: {key} is disabled" in failure()
     kms.enable_key(KeyId=key)
-    kms.put_key_policy(KeyId=key, Policy=key_policy({"Effect": "Deny", "Principal": {"AWS": role}, "Action": "kms:Decrypt", "Resource": "*"}))
+    kms.put_key_policy(
+        KeyId=key,
+        Policy=key_policy({"Effect": "Deny", "Principal": {"AWS": role}, "Action": "kms:Decrypt", "Resource": "*"}),
+    )
     assert "explicit deny" in failure()
 
 
@@ -161,8 +239,12 @@ def test_each_key_use_is_audited_under_the_key(make_node):
     functions.list_functions()
     awaited(node, "ListFunctions")
 
-    events = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}])["Events"]
-    details = {event["EventName"]: json.loads(event["CloudTrailEvent"]).get("additionalEventData", {}) for event in events}
+    events = node.client(service="cloudtrail").lookup_events(
+        LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}]
+    )["Events"]
+    details = {
+        event["EventName"]: json.loads(event["CloudTrailEvent"]).get("additionalEventData", {}) for event in events
+    }
     for name in ("CreateFunction", "ReceiveInvocations"):
         assert key.split("/")[1] in details[name]["keysUsed"][0] and "keyRefused" not in details[name]
     for name in ("GetFunction", "ListFunctions"):
@@ -177,7 +259,12 @@ def test_previous_release_can_run_every_function_while_the_upgrade_is_held(make_
     for node.binary in (executable(), last):
         assert node.stop() == 0
         functions = node.start(same_port=True).client(service="lambda")
-        assert functions.update_function_configuration(FunctionName=arn, TracingConfig={"Mode": "Active"})["Environment"]["Variables"] == VARIABLES
+        assert (
+            functions.update_function_configuration(FunctionName=arn, TracingConfig={"Mode": "Active"})["Environment"][
+                "Variables"
+            ]
+            == VARIABLES
+        )
         if node.binary != last:
             assert functions.get_function_configuration(FunctionName=arn)["TracingConfig"] == {"Mode": "PassThrough"}
             with refusal(INVALID, containing=["upgrade to release 0.9.0"]):

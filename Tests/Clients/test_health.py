@@ -1,6 +1,7 @@
 """A node that makes no progress is unhealthy: its state store hangs, its disk is slow, or its log conflicts with the
 leader's.
 """
+
 from __future__ import annotations
 
 import json
@@ -55,7 +56,10 @@ def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp
     other.client().put_secret_value(SecretId=name, SecretString=value)
     assert findings.shown(other, "disk-hangs", f"node {number}")
     table = conclave("cluster", "status", "--data-dir", other.data, "--format", "json")
-    assert table.returncode == 1 and next(row for row in json.loads(table.stdout)["nodes"] if row["id"] == number)["lag"] > 0
+    assert (
+        table.returncode == 1
+        and next(row for row in json.loads(table.stdout)["nodes"] if row["id"] == number)["lag"] > 0
+    )
     assert "hangs" in refusal(conclave("cluster", "transfer-leader", "--to", number, "--data-dir", other.data))
 
     trigger.unlink()
@@ -76,7 +80,9 @@ def test_slow_disk_raises_a_finding(cluster, tmp_path):
         return bool(findings.shown(leader, "disk-slow"))
 
     wait_for(is_reported_under_writes, 60, "the finding", every=0.5)
-    assert [(finding["subject"], finding["severity"]) for finding in findings.shown(leader, "disk-slow")] == [(f"node {number}", "warning")]
+    assert [(finding["subject"], finding["severity"]) for finding in findings.shown(leader, "disk-slow")] == [
+        (f"node {number}", "warning")
+    ]
 
 
 def lose_a_committed_write(cluster: Cluster, name: str) -> tuple:
@@ -127,7 +133,10 @@ def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(clus
         return name in conclave("audit", "search", "--action", "CreateSecret", "--data-dir", second.data).stdout
 
     wait_for(is_in_trail, START_SECONDS, "the lost write to be found", every=0.5)
-    for command in (["save", snapshot, "--local", "--data-dir", first.data], ["restore-secret", name, "--from", snapshot, "--data-dir", second.data]):
+    for command in (
+        ["save", snapshot, "--local", "--data-dir", first.data],
+        ["restore-secret", name, "--from", snapshot, "--data-dir", second.data],
+    ):
         done = conclave("operator", "snapshot", *command)
         assert done.returncode == 0, done.stderr
     assert second.client().get_secret_value(SecretId=name)["SecretString"] == "confirmed"

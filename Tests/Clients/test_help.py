@@ -1,5 +1,7 @@
-"""The content of `--help` and the man pages. test_readme.py checks that the commands and flags in the examples exist.
+"""The content of `--help` and the man pages. test_readme.py checks that the commands and flags in the
+examples exist.
 """
+
 from __future__ import annotations
 
 import json
@@ -31,14 +33,26 @@ def test_every_command_has_an_example_and_mentions_no_feature_level() -> None:
     assert not re.search(r"(?i)feature level|\blevel \d", dump)
 
 
-@pytest.mark.parametrize("words", [("--help",), ("help", "agent"), ("access", "who-can", "-h"), ("import", "aws", "--help")], ids=" ".join)
+@pytest.mark.parametrize(
+    "words", [("--help",), ("help", "agent"), ("access", "who-can", "-h"), ("import", "aws", "--help")], ids=" ".join
+)
 def test_help_ends_with_the_example_on_one_line(words: tuple[str, ...]) -> None:
     text = conclave(*words).stdout
     assert re.search(r"\nOPTIONS:\n.*\n\nEXAMPLE:\n  conclave [^\n]+\n\Z", text, re.S) and "Example:" not in text, text
 
 
 def test_a_man_page_has_the_example_after_the_options(tmp_path: Path) -> None:
-    subprocess.run([sys.executable, "-B", Path(__file__).parents[2] / "Deploy/manual.py", executable(), tmp_path, "2026-01-01"], check=True)
+    subprocess.run(
+        [sys.executable, "-B", Path(__file__).parents[2] / "Deploy/manual.py", executable(), tmp_path, "2026-01-01"],
+        check=True,
+    )
     page = (tmp_path / "conclave-access-who-can.1").read_text()
-    assert re.findall(r"^\.SH (.*)", page, re.M) == ["NAME", "SYNOPSIS", "DESCRIPTION", "OPTIONS", "EXAMPLE", "SEE ALSO"]
+    assert re.findall(r"^\.SH (.*)", page, re.M) == [
+        "NAME",
+        "SYNOPSIS",
+        "DESCRIPTION",
+        "OPTIONS",
+        "EXAMPLE",
+        "SEE ALSO",
+    ]
     assert "conclave access who\\-can prod/payments/db" in page.partition(".SH EXAMPLE")[2]

@@ -1,4 +1,5 @@
 """An idle, healthy cluster produces no audit records, few metrics and no Prometheus alerts."""
+
 from __future__ import annotations
 
 import json
@@ -28,7 +29,9 @@ POLLS = 'service="conclave",operation="ReceiveInvocations"'
 def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_path):
     node = make_node(options=WATCHED).start()
     with running(node, tmp_path):
-        wait_for(lambda: metrics(node)[f'conclave_requests_total{{{POLLS},outcome="ok"}}'] >= 2, 30, "two polls", every=0.2)
+        wait_for(
+            lambda: metrics(node)[f'conclave_requests_total{{{POLLS},outcome="ok"}}'] >= 2, 30, "two polls", every=0.2
+        )
         assert records(node, "--action", "ReceiveInvocations") == []
         assert metrics(node)[f"conclave_request_duration_seconds_count{{{POLLS}}}"] == 0
 
@@ -38,7 +41,10 @@ def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_p
         wait_for(lambda: records(node, "--action", "ReceiveInvocations"), 30, "the record of a claim", every=0.2)
     with pytest.raises(Exception, match="ValidationException"):
         call(node, "ReceiveInvocations", ReceiptId=new_token(), MaxResults=0)
-    assert [record.get("errorCode") for record in records(node, "--action", "ReceiveInvocations")] == [None, "ValidationException"]
+    assert [record.get("errorCode") for record in records(node, "--action", "ReceiveInvocations")] == [
+        None,
+        "ValidationException",
+    ]
 
 
 def test_histogram_has_finite_buckets_only_after_the_first_call(make_node):
@@ -49,7 +55,11 @@ def test_histogram_has_finite_buckets_only_after_the_first_call(make_node):
     def series(operation: str) -> dict[str, float]:
         prefix = "conclave_request_duration_seconds_"
         labels = f'service="secretsmanager",operation="{operation}"'
-        return {name.removeprefix(prefix).replace(labels, ""): value for name, value in samples.items() if name.startswith(prefix) and labels in name}
+        return {
+            name.removeprefix(prefix).replace(labels, ""): value
+            for name, value in samples.items()
+            if name.startswith(prefix) and labels in name
+        }
 
     assert series("DeleteSecret") == {"count{}": 0, "sum{}": 0, 'bucket{,le="+Inf"}': 0}
     assert series("ListSecrets")["count{}"] == 1 and len(series("ListSecrets")) > 10
@@ -61,7 +71,11 @@ def test_audit_bytes_metric_equals_the_folder_size(make_node):
     node = make_node(options=WATCHED).start()
 
     def is_equal() -> bool:
-        return 0 < metrics(node)["conclave_audit_bytes"] == sum(file.stat().st_size for file in (node.data / "audit").iterdir())
+        return (
+            0
+            < metrics(node)["conclave_audit_bytes"]
+            == sum(file.stat().st_size for file in (node.data / "audit").iterdir())
+        )
 
     wait_for(is_equal, 30, "the size", every=0.2)
 
@@ -79,7 +93,9 @@ def test_idle_cluster_with_a_runner_fires_no_alert(tmp_path):
 
     def query(question: str) -> list:
         try:
-            with urllib.request.urlopen(f"http://{address}/api/v1/query?" + urllib.parse.urlencode({"query": question}), timeout=10) as answer:
+            with urllib.request.urlopen(
+                f"http://{address}/api/v1/query?" + urllib.parse.urlencode({"query": question}), timeout=10
+            ) as answer:
                 return json.load(answer)["data"]["result"]
         except OSError:
             return []
@@ -88,14 +104,24 @@ def test_idle_cluster_with_a_runner_fires_no_alert(tmp_path):
     try:
         with running(cluster.start(), tmp_path), open(tmp_path / "prometheus.log", "wb") as log:
             targets = [(node.data / "ops-address").read_text().strip() for node in cluster.nodes]
-            (tmp_path / "prometheus.yml").write_text(yaml.safe_dump({
-                "global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": ["alerts.yaml"],
-                "scrape_configs": [{"job_name": "conclave", "static_configs": [{"targets": targets}]}]}))
+            (tmp_path / "prometheus.yml").write_text(
+                yaml.safe_dump(
+                    {
+                        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+                        "rule_files": ["alerts.yaml"],
+                        "scrape_configs": [{"job_name": "conclave", "static_configs": [{"targets": targets}]}],
+                    }
+                )
+            )
             options = ["--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address={address}"]
-            with subprocess.Popen([Path(promtool).with_name("prometheus"), *options], cwd=tmp_path, stdout=log, stderr=log) as prometheus:
+            with subprocess.Popen(
+                [Path(promtool).with_name("prometheus"), *options], cwd=tmp_path, stdout=log, stderr=log
+            ) as prometheus:
                 try:
                     polled = f"sum(increase(conclave_requests_total{{{POLLS}}}[5m])) > 30 and count(up == 1) == 3"
-                    wait_for(lambda: prometheus.poll() is not None or query(polled), 180, "half a minute of polls", every=1)
+                    wait_for(
+                        lambda: prometheus.poll() is not None or query(polled), 180, "half a minute of polls", every=1
+                    )
                     assert prometheus.poll() is None, (tmp_path / "prometheus.log").read_text()
                     # Check only the last 15 seconds: before that, Prometheus may not have scraped every node.
                     assert query("last_over_time(ALERTS[15s])") == []

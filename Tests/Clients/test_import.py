@@ -1,4 +1,5 @@
 """`conclave import` into a running node: from files, and from another cluster that stands in for AWS."""
+
 from __future__ import annotations
 
 import json
@@ -21,7 +22,9 @@ def run_import(node: Node, *arguments: object, **environment: str) -> tuple[int,
     assert done.stdout and MARKER not in done.stdout + done.stderr, done.stderr
     assert done.stderr == "", done.stderr
     secrets = json.loads(done.stdout)["secrets"]
-    return done.returncode, {secret["name"]: f"{secret['result']} {secret.get('reason', '')}".strip() for secret in secrets}
+    return done.returncode, {
+        secret["name"]: f"{secret['result']} {secret.get('reason', '')}".strip() for secret in secrets
+    }
 
 
 def values(node: Node) -> dict[str, str]:
@@ -49,8 +52,14 @@ def test_import_from_an_env_file(own_node: Node, tmp_path: Path) -> None:
     assert results() == {"p/DB_PASSWORD": "equal", "p/KEY": "equal"}
 
     own_node.client().put_secret_value(SecretId="p/KEY", SecretString="newer")
-    assert results()["p/KEY"].startswith("different has another value in the cluster (AWSCURRENT)") and values(own_node)["p/KEY"] == "newer"
-    assert results("--overwrite") == {"p/DB_PASSWORD": "equal", "p/KEY": "overwritten"} and values(own_node)["p/KEY"] == key
+    assert (
+        results()["p/KEY"].startswith("different has another value in the cluster (AWSCURRENT)")
+        and values(own_node)["p/KEY"] == "newer"
+    )
+    assert (
+        results("--overwrite") == {"p/DB_PASSWORD": "equal", "p/KEY": "overwritten"}
+        and values(own_node)["p/KEY"] == key
+    )
 
 
 def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
@@ -63,12 +72,18 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
     client.delete_secret(SecretId="gone")
     status, secrets = run_import(own_node, "json", file)
     assert status == 1 and (secrets["a"], secrets["b"]) == ("completed", "created")
-    assert "cannot be the name" in secrets["c d"] and "too long" in secrets["e"] and "scheduled for deletion" in secrets["gone"]
+    assert (
+        "cannot be the name" in secrets["c d"]
+        and "too long" in secrets["e"]
+        and "scheduled for deletion" in secrets["gone"]
+    )
     assert values(own_node) == {"a": value, "b": json.dumps({"user": value}, separators=(",", ":"))}
 
     own = own_node.client_environment()
     done = conclave("import", "json", file, "--dry-run", **own)
-    assert done.stdout.splitlines()[0] == "equal       a" and done.stdout.splitlines()[-1].endswith("2 equal, 3 refused.")
+    assert done.stdout.splitlines()[0] == "equal       a" and done.stdout.splitlines()[-1].endswith(
+        "2 equal, 3 refused."
+    )
     file.write_text(f'{{"a": "{value}"\n"b"}}')
     message = refusal(conclave("import", "json", file, **own))
     assert "line 2" in message and MARKER not in message
@@ -80,12 +95,16 @@ def test_import_from_a_json_file(own_node: Node, tmp_path: Path) -> None:
 
 
 @LONG
-def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_import_from_another_cluster_through_the_aws_api(
+    own_node: Node, make_node: Callable[..., Node], tmp_path: Path
+) -> None:
     """Covers all of a secret's versions and metadata, and resuming an interrupted import."""
     source = make_node().start()
     there = source.client()
     here = own_node.client()
-    there.create_secret(Name="db", SecretString=new_value(), Description="the database", Tags=[{"Key": "team", "Value": "a"}])
+    there.create_secret(
+        Name="db", SecretString=new_value(), Description="the database", Tags=[{"Key": "team", "Value": "a"}]
+    )
     for _ in range(2):
         there.put_secret_value(SecretId="db", SecretString=new_value())
     there.put_secret_value(SecretId="db", SecretBinary=b"\0\xff", VersionStages=["NEXT"])
@@ -95,13 +114,26 @@ def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_no
     for number in range(30):
         there.create_secret(Name=f"many/{number}", SecretString=new_value())
     keys = tmp_path / "keys"
-    keys.write_text(f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n")
+    keys.write_text(
+        f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n"
+    )
     keys.chmod(0o600)
 
     def import_all(*options: str) -> dict[str, str]:
         status, secrets = run_import(
-            own_node, "aws", "--from-endpoint-url", source.endpoint, "--from-region", source.region, "--from-profile", "old",
-            "--from-ca-bundle", source.ca_file, *options, AWS_SHARED_CREDENTIALS_FILE=str(keys))
+            own_node,
+            "aws",
+            "--from-endpoint-url",
+            source.endpoint,
+            "--from-region",
+            source.region,
+            "--from-profile",
+            "old",
+            "--from-ca-bundle",
+            source.ca_file,
+            *options,
+            AWS_SHARED_CREDENTIALS_FILE=str(keys),
+        )
         assert len(secrets) == 32 and status == any(result.startswith("different") for result in secrets.values())
         return secrets
 
@@ -111,11 +143,20 @@ def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_no
         return all(old[member] == new[member] for member in ("VersionIdsToStages", "Description", "Tags"))
 
     assert set(import_all().values()) == {"created"}
-    assert has_same_metadata() and here.get_secret_value(SecretId="db", VersionStage="NEXT")["SecretBinary"] == b"\0\xff"
+    assert (
+        has_same_metadata() and here.get_secret_value(SecretId="db", VersionStage="NEXT")["SecretBinary"] == b"\0\xff"
+    )
     assert set(import_all().values()) == {"equal"}
 
-    assert [import_all("--history", *more)["db"] for more in (["--dry-run"], [], [])] == ["completed", "completed", "equal"]
-    assert has_same_metadata() and versions(here, "db", IncludeDeprecated=True).keys() == versions(there, "db", IncludeDeprecated=True).keys()
+    assert [import_all("--history", *more)["db"] for more in (["--dry-run"], [], [])] == [
+        "completed",
+        "completed",
+        "equal",
+    ]
+    assert (
+        has_same_metadata()
+        and versions(here, "db", IncludeDeprecated=True).keys() == versions(there, "db", IncludeDeprecated=True).keys()
+    )
 
     # Simulate an import that was interrupted after the first version.
     here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
@@ -124,9 +165,16 @@ def test_import_from_another_cluster_through_the_aws_api(own_node: Node, make_no
 
     # The source gets a new version, and then rolls back to the old one.
     there.put_secret_value(SecretId="db", SecretString=new_value())
-    assert import_all()["db"].startswith("different") and import_all("--overwrite")["db"] == "overwritten" and import_all()["db"] == "equal"
+    assert (
+        import_all()["db"].startswith("different")
+        and import_all("--overwrite")["db"] == "overwritten"
+        and import_all()["db"] == "equal"
+    )
     there.update_secret_version_stage(
-        SecretId="db", VersionStage="AWSCURRENT", MoveToVersionId=current["VersionId"],
-        RemoveFromVersionId=there.get_secret_value(SecretId="db")["VersionId"])
+        SecretId="db",
+        VersionStage="AWSCURRENT",
+        MoveToVersionId=current["VersionId"],
+        RemoveFromVersionId=there.get_secret_value(SecretId="db")["VersionId"],
+    )
     assert import_all("--overwrite")["db"] == "overwritten" and import_all()["db"] == "equal"
     assert here.get_secret_value(SecretId="db")["SecretString"] == current["SecretString"]

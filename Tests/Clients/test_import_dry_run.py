@@ -1,4 +1,5 @@
 """A dry run of `conclave import` predicts the real run, and no refusal leaves a secret without a value."""
+
 from __future__ import annotations
 
 import json
@@ -22,7 +23,11 @@ def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str
     iam = node.client(service="iam")
     name = new_name("importer-")
     iam.create_user(UserName=name)
-    iam.put_user_policy(UserName=name, PolicyName="import", PolicyDocument=document([f"secretsmanager:{action}" for action in actions], Resource="*"))
+    iam.put_user_policy(
+        UserName=name,
+        PolicyName="import",
+        PolicyDocument=document([f"secretsmanager:{action}" for action in actions], Resource="*"),
+    )
     if denied:
         policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Resource": "*", **denied}]}
         iam.put_user_policy(UserName=name, PolicyName="denied", PolicyDocument=json.dumps(policy))
@@ -33,14 +38,26 @@ def user(node: Node, *actions: str, denied: dict | None = None) -> dict[str, str
 def from_aws(source: Node, folder: Path) -> tuple[list, dict[str, str]]:
     """Returns the arguments and environment for importing from `source`."""
     keys = folder / "keys"
-    keys.write_text(f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n")
+    keys.write_text(
+        f"[old]\naws_access_key_id = {source.access_key_id}\naws_secret_access_key = {source.secret_access_key}\n"
+    )
     keys.chmod(0o600)
-    source_options = ["--from-endpoint-url", source.endpoint, "--from-region", source.region, "--from-ca-bundle", source.ca_file]
+    source_options = [
+        "--from-endpoint-url",
+        source.endpoint,
+        "--from-region",
+        source.region,
+        "--from-ca-bundle",
+        source.ca_file,
+    ]
     return ["aws", *source_options, "--from-profile", "old"], {"AWS_SHARED_CREDENTIALS_FILE": str(keys)}
 
 
 def state(node: Node) -> dict[str, dict]:
-    return {secret["Name"]: secret.get("SecretVersionsToStages", {}) for secret in node.client().list_secrets()["SecretList"]}
+    return {
+        secret["Name"]: secret.get("SecretVersionsToStages", {})
+        for secret in node.client().list_secrets()["SecretList"]
+    }
 
 
 def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, str]:
@@ -49,7 +66,10 @@ def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, s
     dry_status, dry = run_import(node, *arguments, "--dry-run", **environment)
     assert state(node) == before
     status, real = run_import(node, *arguments, **environment)
-    assert (dry_status, {name: text.split()[0] for name, text in dry.items()}) == (status, {name: text.split()[0] for name, text in real.items()})
+    assert (dry_status, {name: text.split()[0] for name, text in dry.items()}) == (
+        status,
+        {name: text.split()[0] for name, text in real.items()},
+    )
     assert all(state(node).values()), "a secret has no value"
     return dry
 
@@ -63,15 +83,21 @@ def test_dry_run_predicts_permission_and_limit_errors_for_a_file(own_node: Node,
     assert predicted(own_node, "json", file, **creator) == {"a": "created"}
     file.write_text(json.dumps({"a": new_value()}))
     assert "secretsmanager:PutSecretValue" in predicted(own_node, "json", file, "--overwrite", **creator)["a"]
-    assert predicted(own_node, "json", file, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {"a": "overwritten"}
+    assert predicted(own_node, "json", file, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {
+        "a": "overwritten"
+    }
 
-    file.write_text(json.dumps({"rds!db": "x", "longest": "ü" * 32_768, "longer": "ü" * 32_769, "n" * 512: "x", "n" * 513: "x"}))
+    file.write_text(
+        json.dumps({"rds!db": "x", "longest": "ü" * 32_768, "longer": "ü" * 32_769, "n" * 512: "x", "n" * 513: "x"})
+    )
     secrets = predicted(own_node, "json", file)
     assert [result.split()[0] for result in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
 
 
 @LONG
-def test_dry_run_predicts_permissions_for_tags_labels_and_history(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_dry_run_predicts_permissions_for_tags_labels_and_history(
+    own_node: Node, make_node: Callable[..., Node], tmp_path: Path
+) -> None:
     source = make_node().start()
     there = source.client()
     here = own_node.client()
@@ -87,7 +113,11 @@ def test_dry_run_predicts_permissions_for_tags_labels_and_history(own_node: Node
         return predicted(own_node, *command, *options, **keys, **user(own_node, *READ, "CreateSecret", *actions))
 
     secrets = run()
-    assert "TagResource" in secrets["tagged"] and "PutSecretValue" in secrets["labelled"] and "PutSecretValue" in secrets["old"]
+    assert (
+        "TagResource" in secrets["tagged"]
+        and "PutSecretValue" in secrets["labelled"]
+        and "PutSecretValue" in secrets["old"]
+    )
     assert [here.get_secret_value(SecretId=name)["SecretString"] for name in ("labelled", "old")] == ["x", "3"]
     rights = ["TagResource", "PutSecretValue"]
     assert run(*rights) == {"tagged": "created", "labelled": "completed", "old": "completed"}
@@ -98,7 +128,9 @@ def test_dry_run_predicts_permissions_for_tags_labels_and_history(own_node: Node
 
     # Each side's labels fit within the limit, but both sets together do not.
     for client, letter in ((there, "T"), (here, "H")):
-        client.put_secret_value(SecretId="tagged", SecretString="y", VersionStages=[f"{letter}{number}" for number in range(11)])
+        client.put_secret_value(
+            SecretId="tagged", SecretString="y", VersionStages=[f"{letter}{number}" for number in range(11)]
+        )
     assert "22 labels" in run(*rights)["tagged"]
 
 
@@ -123,7 +155,9 @@ def test_importing_history_needs_one_free_label(own_node: Node, make_node: Calla
     assert [predicted(own_node, *command, "--history", **keys)["fits"] for _ in range(2)] == ["completed", "equal"]
 
 
-def test_tag_based_deny_leaves_no_secret_without_a_value(own_node: Node, make_node: Callable[..., Node], tmp_path: Path) -> None:
+def test_tag_based_deny_leaves_no_secret_without_a_value(
+    own_node: Node, make_node: Callable[..., Node], tmp_path: Path
+) -> None:
     source = make_node().start()
     there = source.client()
     here = own_node.client()
@@ -137,7 +171,13 @@ def test_tag_based_deny_leaves_no_secret_without_a_value(own_node: Node, make_no
     assert here.get_secret_value(SecretId="db")["SecretString"] == "x"
 
     # Either permission can add the label, but only UpdateSecretVersionStage puts it on the same version.
-    for environment, count in ((user(own_node, *rights, "UpdateSecretVersionStage", denied=denied), 1), (user(own_node, *rights), 2)):
+    for environment, count in (
+        (user(own_node, *rights, "UpdateSecretVersionStage", denied=denied), 1),
+        (user(own_node, *rights), 2),
+    ):
         here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
         assert predicted(own_node, *command, **keys, **environment) == {"db": "created"}
-        assert here.get_secret_value(SecretId="db", VersionStage="LIVE")["SecretString"] == "x" and len(state(own_node)["db"]) == count
+        assert (
+            here.get_secret_value(SecretId="db", VersionStage="LIVE")["SecretString"] == "x"
+            and len(state(own_node)["db"]) == count
+        )

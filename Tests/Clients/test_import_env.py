@@ -1,6 +1,7 @@
 """`conclave import env` stores a variable's correct value or refuses the variable. Real `.env` parsers define what is
 correct.
 """
+
 from __future__ import annotations
 
 import base64
@@ -88,7 +89,17 @@ def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[
 
     def one(file: Path) -> ImportResult:
         prefix = new_name() + "/"
-        done = conclave("import", "env", file, "--prefix", prefix, "--format", "json", *(["--dialect", dialect] if dialect else []), **environment)
+        done = conclave(
+            "import",
+            "env",
+            file,
+            "--prefix",
+            prefix,
+            "--format",
+            "json",
+            *(["--dialect", dialect] if dialect else []),
+            **environment,
+        )
         warnings = done.stderr.splitlines()
         assert done.stdout and all(dialect is None and "kept as text" in line for line in warnings), done.stderr
         result = ImportResult(done.returncode, {}, {}, done.stdout.replace(prefix, ""), warnings)
@@ -112,7 +123,9 @@ def differences(texts: list[str], results: list[ImportResult], theirs: list[Vari
     """
     wrong: list[tuple] = []
     for text, result, true in zip(texts, results, theirs):
-        wrong += [(text, name, value, true.get(name)) for name, value in result.stored.items() if value != true.get(name)]
+        wrong += [
+            (text, name, value, true.get(name)) for name, value in result.stored.items() if value != true.get(name)
+        ]
         if not result.refused and result.stored.keys() != true.keys():
             wrong.append((text, result.stored, true))
     return wrong
@@ -120,7 +133,10 @@ def differences(texts: list[str], results: list[ImportResult], theirs: list[Vari
 
 def agreed_values(files: list[Path]) -> list[Variables]:
     readings = zip(*(READERS[dialect](files) for dialect in ("shell", "python-dotenv", "node")))
-    return [{name: value for name, value in one.items() if value and two.get(name) == three.get(name) == value} for one, two, three in readings]
+    return [
+        {name: value for name, value in one.items() if value and two.get(name) == three.get(name) == value}
+        for one, two, three in readings
+    ]
 
 
 @LONG
@@ -131,9 +147,16 @@ def test_without_a_dialect_lines_are_read_as_documented_or_refused(node: Node, t
 
 
 def test_table_matches_the_values_that_all_parsers_agree_on(tmp_path: Path) -> None:
-    common = {text: variables["A"] for text, variables in zip(TABLE, agreed_values(saved(tmp_path, list(TABLE)))) if "A" in variables}
+    common = {
+        text: variables["A"]
+        for text, variables in zip(TABLE, agreed_values(saved(tmp_path, list(TABLE))))
+        if "A" in variables
+    }
     # Two exceptions: the manual says that the first is refused, and the second is a mistake however parsers read it.
-    assert len(common) > 15 and [text for text, value in common.items() if TABLE[text] != value] == ["A=1\nA=2", "A=“b”"]
+    assert len(common) > 15 and [text for text, value in common.items() if TABLE[text] != value] == [
+        "A=1\nA=2",
+        "A=“b”",
+    ]
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
@@ -144,12 +167,28 @@ def test_with_a_dialect_lines_match_that_parser_or_are_refused(node: Node, tmp_p
     theirs = READERS[dialect](files)
     results = imported(node, files, dialect)
     assert differences(texts, results, theirs) == []
-    assert {text: result.stored.get("A") for text, result in zip(texts, results) if text in REQUIRED[dialect]} == REQUIRED[dialect]
+    assert {
+        text: result.stored.get("A") for text, result in zip(texts, results) if text in REQUIRED[dialect]
+    } == REQUIRED[dialect]
 
 
 def random_file(chance: random.Random) -> str:
     """Quotes are balanced and no line has a shell operator; otherwise most parsers would reject most files."""
-    bare = [*"abc019=:/#~{}[]*,.-@%ü", "$", "$$", "$V0", "${V0}", "${V1:-d}", "$OUTSIDE", r"\n", r"\\", r"\$", r"\ ", r"\t", r"\#"]
+    bare = [
+        *"abc019=:/#~{}[]*,.-@%ü",
+        "$",
+        "$$",
+        "$V0",
+        "${V0}",
+        "${V1:-d}",
+        "$OUTSIDE",
+        r"\n",
+        r"\\",
+        r"\$",
+        r"\ ",
+        r"\t",
+        r"\#",
+    ]
     quoted = [*bare, " ", " #", ";", "&", "\n", "\t"]
 
     def some(pieces: list[str]) -> str:
@@ -157,7 +196,11 @@ def random_file(chance: random.Random) -> str:
 
     def line(number: int) -> str:
         value = chance.choice([some(bare), some(bare), f"'{some(quoted)}'", '"' + some([*quoted, "'", r"\""]) + '"'])
-        return chance.choice(["", "", "export "]) + f"V{number}={value}" + chance.choice(["", "", "", " ", " # c", "\n", "\n# c"])
+        return (
+            chance.choice(["", "", "export "])
+            + f"V{number}={value}"
+            + chance.choice(["", "", "", " ", " # c", "\n", "\n# c"])
+        )
 
     return "\n".join(["V0=first", *map(line, range(1, 12))])
 
@@ -174,34 +217,55 @@ def test_random_files_match_the_reference_parsers(node: Node, tmp_path: Path, di
     if dialect:
         assert differences(texts, results, theirs) == []
     else:
-        assert [(text, name) for text, result, true in zip(texts, results, theirs) for name in true if result.stored.get(name) != true[name]] == []
+        assert [
+            (text, name)
+            for text, result, true in zip(texts, results, theirs)
+            for name in true
+            if result.stored.get(name) != true[name]
+        ] == []
 
 
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
 def test_multiline_value_is_not_truncated_or_parsed_as_names(node: Node, tmp_path: Path, dialect: str | None) -> None:
     rng = random.Random(2)
-    wrapped = [textwrap.fill(base64.b64encode(rng.randbytes(count)).decode(), width) for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]]
+    wrapped = [
+        textwrap.fill(base64.b64encode(rng.randbytes(count)).decode(), width)
+        for count, width in [(49, 64), (50, 64), (71, 76), (160, 76)]
+    ]
     values = [
         *wrapped, "QUJDREVGR0hJSktM\nTU5PUFFSU1RVVg==", "QUJDREVGR0hJSktM\nTU5PUFFSU1RVVlc=", "\nTU5PUFFSU1RVVg==", "QUJDREVGR0hJSktM\n_w==",
         '{\n"s3c": "v"\n}',
-        "{\n  s3c=v\n\n  s3c2=w\n}", "[\n1,\n2\n]", "-----BEGIN KEY-----\nProc-Type: 4\n\ns3cret=\ns3c2=v\n-----END KEY-----",
+        "{\n  s3c=v\n\n  s3c2=w\n}", "[\n1,\n2\n]", ("-----BEGIN KEY-----\nProc-Type: "
+"4\n\ns3cret=\ns3c2=v\n-----END KEY-----"),
         "one\ntwo, three\ns3c=v\nfour, five",
     ]  # fmt: skip
     if dialect is None:
-        values += ['`{\n"s3c": "v"\n}`', "one\\\ns3c=v", "'it's\ns3c=v'", "$(cat <<EOF\ns3c=v\nEOF\n)", "\nB<<EOF\ns3c=v\nEOF"]
+        values += [
+            '`{\n"s3c": "v"\n}`',
+            "one\\\ns3c=v",
+            "'it's\ns3c=v'",
+            "$(cat <<EOF\ns3c=v\nEOF\n)",
+            "\nB<<EOF\ns3c=v\nEOF",
+        ]
     if dialect != "shell":
         # A shell reads three quotation marks as an empty string followed by a quoted one.
         values.append('"""\ns3c=v\n"""')
     text = "\n\n".join(f"Y{number}=y\nA{number}={value}" for number, value in enumerate(values))
     [result] = imported(node, saved(tmp_path, [text + "\n\nZ=z"]), dialect)
     assert result.stored == {"Z": "z", **{f"Y{number}": "y" for number in range(len(values))}}
-    assert [name for name in result.refused if not name.startswith("line ")] == [f"A{number}" for number in range(len(values))]
-    assert not [line for value in values for line in value.split("\n") if len(line) > 4 and line.rstrip("=") in result.printed]
+    assert [name for name in result.refused if not name.startswith("line ")] == [
+        f"A{number}" for number in range(len(values))
+    ]
+    assert not [
+        line for value in values for line in value.split("\n") if len(line) > 4 and line.rstrip("=") in result.printed
+    ]
 
 
 @pytest.mark.parametrize("dialect", ["shell", "sops"])
 def test_multiline_value_with_crlf_is_not_parsed_as_names(node: Node, tmp_path: Path, dialect: str) -> None:
-    for result in imported(node, saved(tmp_path, ["A=QUJDREVGR0hJSktM\r\nc2VjZw==\r", "A={\r\nc2VjZw=v\r\n}\r"]), dialect):
+    for result in imported(
+        node, saved(tmp_path, ["A=QUJDREVGR0hJSktM\r\nc2VjZw==\r", "A={\r\nc2VjZw=v\r\n}\r"]), dialect
+    ):
         assert "A" in result.refused and "c2VjZw" not in result.printed
 
 
@@ -214,15 +278,35 @@ def test_single_line_command_does_not_start_a_here_document(node: Node, tmp_path
 
 @pytest.mark.parametrize("dialect", [None, "shell", "python-dotenv", "node", "compose", "sops"])
 def test_variable_reassigned_in_skipped_lines_is_refused(node: Node, tmp_path: Path, dialect: str | None) -> None:
-    lines = ["B=new", "  export B=new", *{"shell": ["C=1 B+=new"], "node": ["B = new"], "compose": ["B: new"]}.get(dialect or "", [])]
-    for result in imported(node, saved(tmp_path, [f"B=old\nA=pw{{\n{line}\ns3c=v\n}}\nZ=z" for line in lines]), dialect):
-        assert result.stored == {"Z": "z"} and list(result.refused) == ["B", "A"] and "up to line 5" in result.refused["A"]
+    lines = [
+        "B=new",
+        "  export B=new",
+        *{"shell": ["C=1 B+=new"], "node": ["B = new"], "compose": ["B: new"]}.get(dialect or "", []),
+    ]
+    for result in imported(
+        node, saved(tmp_path, [f"B=old\nA=pw{{\n{line}\ns3c=v\n}}\nZ=z" for line in lines]), dialect
+    ):
+        assert (
+            result.stored == {"Z": "z"} and list(result.refused) == ["B", "A"] and "up to line 5" in result.refused["A"]
+        )
 
 
 def test_shell_code_that_may_set_variables_blocks_all_variables(node: Node, tmp_path: Path) -> None:
-    codes = ["if true; then\nA=2\nelse\nA=3\nfi", "unset A", ". ./other.env", "true && A=2", "cat <<EOF\ns3c=v\nEOF", "B=$(c\ns3c=v)", "B='c"]
+    codes = [
+        "if true; then\nA=2\nelse\nA=3\nfi",
+        "unset A",
+        ". ./other.env",
+        "true && A=2",
+        "cat <<EOF\ns3c=v\nEOF",
+        "B=$(c\ns3c=v)",
+        "B='c",
+    ]
     for result in imported(node, saved(tmp_path, [f"A=1\n{code}\nZ=z" for code in codes]), "shell"):
-        assert not result.stored and "line 2 may change it" in result.refused["A"] and "is not read" in result.refused["line 2"]
+        assert (
+            not result.stored
+            and "line 2 may change it" in result.refused["A"]
+            and "is not read" in result.refused["line 2"]
+        )
         assert "s3c" not in result.printed
 
 
@@ -234,13 +318,17 @@ def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: P
     url, *results = imported(node, saved(tmp_path, ["HOST=h\nPW=abc\nURL=postgres://u:$PW@$HOST/x", *warned]))
     assert url.status == 0 and url.stored["URL"] == "postgres://u:$PW@$HOST/x" and "kept" not in url.printed
     assert url.warnings == [
-        "Warning: URL has a reference to an earlier variable, which was kept as text; to fill it in, give --dialect shell or compose"]
+        "Warning: URL has a reference to an earlier variable, which was kept as text; to "
+        "fill it in, give --dialect shell or compose"
+    ]
     assert {text: [line.split()[1] for line in result.warnings] for text, result in zip(warned, results)} == warned
 
 
 @LONG
 @pytest.mark.parametrize("dialect", [None, "python-dotenv", "node", "compose"])
-def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(node: Node, tmp_path: Path, dialect: str | None) -> None:
+def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(
+    node: Node, tmp_path: Path, dialect: str | None
+) -> None:
     text = 'A=1\nB="oops\nC=3\nD="4"\nE=5'
     texts = [text, text.replace('"', "'"), text.replace("\n", "\r\n"), text.replace("1\nB=", "'1'\nno name=")]
     if dialect is None:
@@ -275,7 +363,9 @@ def test_nested_references_cannot_exhaust_memory(node: Node, tmp_path: Path) -> 
 
 
 def test_sops_dialect_treats_quotes_and_hash_signs_literally(node: Node, tmp_path: Path) -> None:
-    [result] = imported(node, saved(tmp_path, ['#comment\nA=pa ss #1\nB="q"\nC=two\\nlines\nD= ${B} \\t \nprod/e=f']), "sops")
+    [result] = imported(
+        node, saved(tmp_path, ['#comment\nA=pa ss #1\nB="q"\nC=two\\nlines\nD= ${B} \\t \nprod/e=f']), "sops"
+    )
     assert result.stored == {"A": "pa ss #1", "B": '"q"', "C": "two\nlines", "D": " ${B} \\t ", "prod/e": "f"}
 
 

@@ -1,6 +1,7 @@
 """`conclave import aws --parameters`, from a moto server that stands in for AWS and from another account of the
 cluster.
 """
+
 from __future__ import annotations
 
 import json
@@ -34,13 +35,29 @@ class Source:
     def take(self, *options: str, **variables: str) -> dict[str, str]:
         """Runs the import. Returns each parameter's result, keyed by the last segment of its name."""
         done = conclave(
-            "import", "aws", "--parameters", "--from-endpoint-url", self.endpoint, "--from-region", self.node.region, "--from-profile", "old",
-            "--from-ca-bundle", self.ca_file, "--format", "json", *options,
-            **{**self.node.client_environment(), "AWS_SHARED_CREDENTIALS_FILE": str(self.keys), **variables})
+            "import",
+            "aws",
+            "--parameters",
+            "--from-endpoint-url",
+            self.endpoint,
+            "--from-region",
+            self.node.region,
+            "--from-profile",
+            "old",
+            "--from-ca-bundle",
+            self.ca_file,
+            "--format",
+            "json",
+            *options,
+            **{**self.node.client_environment(), "AWS_SHARED_CREDENTIALS_FILE": str(self.keys), **variables},
+        )
         assert done.stdout and not done.stderr and MARKER not in done.stdout, done.stderr
         entries = json.loads(done.stdout)["parameters"]
         assert done.returncode == any(entry["result"] in ("different", "refused") for entry in entries)
-        return {entry["name"].rpartition("/")[2]: f"{entry['result']} {entry.get('reason', '')}".strip() for entry in entries}
+        return {
+            entry["name"].rpartition("/")[2]: f"{entry['result']} {entry.get('reason', '')}".strip()
+            for entry in entries
+        }
 
 
 def profile(folder: Path, key_id: str, secret: str) -> Path:
@@ -58,13 +75,27 @@ def ssm(node: Node) -> Any:
 @pytest.fixture
 def source(node: Node, tmp_path: Path) -> Source:
     key = neighbour(node).credentials
-    return Source(node, as_somebody(node, key, "ssm"), node.endpoint, node.ca_file, profile(tmp_path, key["AccessKeyId"], key["SecretAccessKey"]))
+    return Source(
+        node,
+        as_somebody(node, key, "ssm"),
+        node.endpoint,
+        node.ca_file,
+        profile(tmp_path, key["AccessKeyId"], key["SecretAccessKey"]),
+    )
 
 
 def contents(ssm: Any, name: str) -> list[tuple]:
     return [
-        (one["Version"], one["Type"], one["Value"], sorted(one.get("Labels", [])), one.get("Description") or None, one.get("AllowedPattern"))
-        for one in history(ssm, name)]
+        (
+            one["Version"],
+            one["Type"],
+            one["Value"],
+            sorted(one.get("Labels", [])),
+            one.get("Description") or None,
+            one.get("AllowedPattern"),
+        )
+        for one in history(ssm, name)
+    ]
 
 
 @LONG
@@ -72,8 +103,14 @@ def test_history_labels_and_tags_are_imported_from_moto(node, ssm, tmp_path):
     path = new_path()
     with moto_server(tmp_path) as (endpoint, ca_file):
         aws = new_client(
-            "ssm", endpoint_url=endpoint, verify=ca_file, region_name=node.region, aws_access_key_id="AKIAMOTO", aws_secret_access_key="moto",
-            config=Config(proxies={}, retries={"total_max_attempts": 1}, read_timeout=150))
+            "ssm",
+            endpoint_url=endpoint,
+            verify=ca_file,
+            region_name=node.region,
+            aws_access_key_id="AKIAMOTO",
+            aws_secret_access_key="moto",
+            config=Config(proxies={}, retries={"total_max_attempts": 1}, read_timeout=150),
+        )
         names = [f"{path}/db", f"{path}/large", *(f"{path}/list{number}" for number in range(10))]
         put(aws, names[0], Type="SecureString", Description="first", Tags=tag_list(team="blue"))
         for number in range(12):
@@ -85,7 +122,10 @@ def test_history_labels_and_tags_are_imported_from_moto(node, ssm, tmp_path):
             put(aws, name, Type="StringList", Value="a,b", AllowedPattern="[a-z,]+")
         source = Source(node, aws, endpoint, ca_file, profile(tmp_path, "AKIAMOTO", "moto"))
 
-        assert list(source.take("--dry-run").values()) == ["created"] * 12 and outcome(ssm.get_parameter, Name=names[0]) == "ParameterNotFound"
+        assert (
+            list(source.take("--dry-run").values()) == ["created"] * 12
+            and outcome(ssm.get_parameter, Name=names[0]) == "ParameterNotFound"
+        )
         assert list(source.take().values()) == ["created"] * 12
         for name in names[:3]:
             assert (contents(ssm, name), tags(ssm, name)) == (contents(aws, name), tags(aws, name))
@@ -97,10 +137,21 @@ def test_second_run_imports_new_versions_and_labels(ssm, source):
     name = f"{new_path()}/a"
     there = source.ssm
     policies = json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])
-    put(there, name, Value="1", DataType="integer", AllowedPattern="[0-9]", Description="d", Tier="Advanced", Policies=policies)
+    put(
+        there,
+        name,
+        Value="1",
+        DataType="integer",
+        AllowedPattern="[0-9]",
+        Description="d",
+        Tier="Advanced",
+        Policies=policies,
+    )
     there.label_parameter_version(Name=name, Labels=["live"])
     assert source.take() == {"a": "created"}
-    assert all(described(ssm, name)[member] == described(there, name)[member] for member in ("Policies", "DataType", "Tier"))
+    assert all(
+        described(ssm, name)[member] == described(there, name)[member] for member in ("Policies", "DataType", "Tier")
+    )
 
     put(there, name, Type="SecureString", DataType="text", AllowedPattern="", Description="", Policies="[{}]")
     there.label_parameter_version(Name=name, Labels=["next"])
@@ -128,10 +179,16 @@ def test_parameter_with_its_own_history_is_kept_unless_overwritten(ssm, source):
     put(there, f"{path}/same")
     put(ssm, f"{path}/same", Value=put(there, f"{path}/same"))
     found = source.take()
-    assert found["same"] == "equal" and found["other"].startswith("different has another value in the cluster (newest version, label old)")
+    assert found["same"] == "equal" and found["other"].startswith(
+        "different has another value in the cluster (newest version, label old)"
+    )
     assert get(ssm, f"{path}/other")["Value"] == own
     assert source.take("--overwrite") == {"other": "overwritten", "same": "equal"}
-    assert [(one["Value"], one["Labels"]) for one in history(ssm, f"{path}/other")] == [(own, []), (old, ["old"]), (new, [])]
+    assert [(one["Value"], one["Labels"]) for one in history(ssm, f"{path}/other")] == [
+        (own, []),
+        (old, ["old"]),
+        (new, []),
+    ]
     assert set(source.take().values()) == {"equal"}
 
 
@@ -142,7 +199,9 @@ def test_dry_run_predicts_missing_permissions_and_a_later_run_completes(node, ss
     source.ssm.label_parameter_version(Name=name, Labels=["live"])
     no_labels = User(node, statement("Allow", "GetParameterHistory PutParameter"))
     assert "ssm:LabelParameterVersion" in source.take("--dry-run", **no_labels.variables)["a"]
-    no_overwrite = User(node, statement("Allow", "*"), statement("Deny", "PutParameter", StringEquals={"ssm:Overwrite": "true"}))
+    no_overwrite = User(
+        node, statement("Allow", "*"), statement("Deny", "PutParameter", StringEquals={"ssm:Overwrite": "true"})
+    )
     assert "ssm:PutParameter" in source.take("--dry-run", **no_overwrite.variables)["a"]
     assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound"
     assert source.take(**no_overwrite.variables)["a"].startswith("refused is left with an old value as its newest")

@@ -1,4 +1,5 @@
 """`conclave import vault` against two real Vault servers: an active one, and a standby that redirects."""
+
 from __future__ import annotations
 
 import json
@@ -33,13 +34,28 @@ class Server:
         self.url = f"https://127.0.0.1:{self.port}"
         certificate = certify(folder, "vault", root, hosts=["127.0.0.1"])
         listener = {
-            "address": f"127.0.0.1:{self.port}", "cluster_address": cluster, "tls_cert_file": certificate, "tls_key_file": key_of(certificate)}
-        (folder / "vault.json").write_text(json.dumps({
-            "disable_mlock": True, "api_addr": self.url, "cluster_addr": f"https://{cluster}", "listener": {"tcp": listener},
-            "storage": {"raft": {"path": folder, "node_id": folder.name, "performance_multiplier": 1}}}, default=str))
+            "address": f"127.0.0.1:{self.port}",
+            "cluster_address": cluster,
+            "tls_cert_file": certificate,
+            "tls_key_file": key_of(certificate),
+        }
+        (folder / "vault.json").write_text(
+            json.dumps(
+                {
+                    "disable_mlock": True,
+                    "api_addr": self.url,
+                    "cluster_addr": f"https://{cluster}",
+                    "listener": {"tcp": listener},
+                    "storage": {"raft": {"path": folder, "node_id": folder.name, "performance_multiplier": 1}},
+                },
+                default=str,
+            )
+        )
         log = stack.enter_context((folder / "log").open("w"))
         command = [conda("vault=2") / "bin/vault", "server", "-config", folder / "vault.json"]
-        process = stack.enter_context(subprocess.Popen(command, env={"HOME": str(folder), "CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=log))
+        process = stack.enter_context(
+            subprocess.Popen(command, env={"HOME": str(folder), "CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=log)
+        )
         stack.callback(process.kill)
         wait_for(lambda: is_listening(self.port), 120, "Vault")
 
@@ -49,7 +65,11 @@ class Server:
         with closing(HTTPSConnection("127.0.0.1", self.port, context=context, timeout=120)) as connection:
             connection.request(method, path, body and json.dumps(body), {"X-Vault-Token": self.token, **headers})
             answer = connection.getresponse()
-            return answer.status, answer.read(), {name: value for name, value in answer.getheaders() if name in ("Location", "Retry-After")}
+            return (
+                answer.status,
+                answer.read(),
+                {name: value for name, value in answer.getheaders() if name in ("Location", "Retry-After")},
+            )
 
     def call(self, path: str, body: Any = None, method: str = "POST") -> Any:
         status, text, _ = self.ask(method, "/v1/" + path, body)
@@ -98,10 +118,18 @@ def test_import_with_a_token_limited_to_one_folder(vault: Server, node: Node, sm
         vault.call(f"{data}/{path}", {"data": VALUE} if version == 2 else VALUE)
     rules = {f"{place}/app/*": {"capabilities": ["read", "list"]} for place in (data, listing)}
     vault.call(f"sys/policies/acl/app-{version}", {"policy": json.dumps({"path": rules})})
-    token = vault.call("auth/token/create", {"policies": [f"app-{version}"], "no_default_policy": True})["auth"]["client_token"]
+    token = vault.call("auth/token/create", {"policies": [f"app-{version}"], "no_default_policy": True})["auth"][
+        "client_token"
+    ]
 
-    assert vault.take(node, name, mount, "--folder", "app", VAULT_TOKEN=token).outcome == (0, {"app/db": "created", "app/a@b+c": "created"})
-    assert vault.take(node, name, mount, "--folder", "app").outcome == (0, {"app": "created", "app/db": "equal", "app/a@b+c": "equal"})
+    assert vault.take(node, name, mount, "--folder", "app", VAULT_TOKEN=token).outcome == (
+        0,
+        {"app/db": "created", "app/a@b+c": "created"},
+    )
+    assert vault.take(node, name, mount, "--folder", "app").outcome == (
+        0,
+        {"app": "created", "app/db": "equal", "app/a@b+c": "equal"},
+    )
     assert vault.take(node, name, mount, "--folder", "top").outcome == (0, {"top": "created"})
     assert set(vault.take(node, name, mount).secrets.values()) == {"equal"}
     assert json.loads(sm.get_secret_value(SecretId=name + "app/a@b+c")["SecretString"]) == VALUE
@@ -121,7 +149,11 @@ def test_deleted_large_and_deep_secrets_and_history(vault: Server, node: Node, s
 
     run = vault.take(node, name, mount, "--history")
     assert run.secrets.keys() == {"db", "deep", "large"} and "Skipped 3 of 6" in run.said
-    assert run.secrets["db"] == "created" and "nested more than" in run.secrets["deep"] and "too long" in run.secrets["large"]
+    assert (
+        run.secrets["db"] == "created"
+        and "nested more than" in run.secrets["deep"]
+        and "too long" in run.secrets["large"]
+    )
     assert sm.get_secret_value(SecretId=name + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":2}'
 
 
@@ -147,7 +179,10 @@ def test_import_follows_a_standbys_redirects(servers: tuple[Server, Server], nod
 
     with serving(certify(active.root.parent, "balancer", active.root, hosts=["127.0.0.1"])) as balancer:
         balancer.intercept = balance
-        assert standby.take(node, name, mount, VAULT_ADDR=balancer.url).outcome == (0, {"app/a@b+c": "created"}) and statuses == {307}
+        assert standby.take(node, name, mount, VAULT_ADDR=balancer.url).outcome == (
+            0,
+            {"app/a@b+c": "created"},
+        ) and statuses == {307}
     assert standby.take(node, name, mount).outcome == (0, {"app/a@b+c": "equal"})
 
 

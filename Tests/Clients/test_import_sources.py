@@ -1,4 +1,5 @@
 """`conclave import` detects encrypted, empty and malformed files, and reports the cause."""
+
 from __future__ import annotations
 
 import base64
@@ -41,7 +42,13 @@ def error_for(node: Node, kind: str, file: Path, content: bytes) -> str:
 
 
 def piped(node: Node, content: bytes, *arguments: str) -> subprocess.CompletedProcess:
-    return subprocess.run([executable(), "import", *arguments, "-"], env=node.client_environment(), input=content, capture_output=True, timeout=60)
+    return subprocess.run(
+        [executable(), "import", *arguments, "-"],
+        env=node.client_environment(),
+        input=content,
+        capture_output=True,
+        timeout=60,
+    )
 
 
 @LONG
@@ -68,17 +75,23 @@ def test_encrypted_value_is_refused_unless_allowed(node: Node, tmp_path: Path, n
         prefix = f"{name}/{kind}/"
         status, secrets = run_import(node, kind, tmp_path / kind, "--prefix", prefix)
         assert status == 1 and secrets[prefix + "plain"] == "created"
-        assert all(secrets[prefix + tool].startswith(f"refused is still encrypted, by {tool}") for tool in values), secrets
+        assert all(secrets[prefix + tool].startswith(f"refused is still encrypted, by {tool}") for tool in values), (
+            secrets
+        )
         assert run_import(node, kind, tmp_path / kind, "--prefix", prefix, "--allow-encrypted")[0] == 0
         assert node.client().get_secret_value(SecretId=prefix + "dotenvx")["SecretString"] == values["dotenvx"]
 
 
 @pytest.mark.parametrize("dialect", ["compose", "shell", "python-dotenv"])
-def test_reference_to_an_encrypted_value_is_refused_unless_allowed(node: Node, tmp_path: Path, name: str, dialect: str) -> None:
+def test_reference_to_an_encrypted_value_is_refused_unless_allowed(
+    node: Node, tmp_path: Path, name: str, dialect: str
+) -> None:
     (tmp_path / "env").write_text("PW=encrypted:BDAA\nURL=postgres://u:${PW}@h\nDSN=url:${URL}\n")
     command = ["env", tmp_path / "env", "--dialect", dialect, "--prefix", name + "/"]
     _, secrets = run_import(node, *command)
-    assert [error_for.split()[0] for error_for in secrets.values()] == ["refused"] * 3 and "still encrypted, by dotenvx" in secrets[name + "/URL"]
+    assert [error_for.split()[0] for error_for in secrets.values()] == [
+        "refused"
+    ] * 3 and "still encrypted, by dotenvx" in secrets[name + "/URL"]
     assert run_import(node, *command, "--allow-encrypted")[0] == 0
     assert node.client().get_secret_value(SecretId=name + "/DSN")["SecretString"] == "url:postgres://u:encrypted:BDAA@h"
 
@@ -105,7 +118,12 @@ def test_javascript_only_json_syntax_is_refused_with_the_cause(node: Node, tmp_p
 
 def test_json_numbers_are_stored_as_written(node: Node, name: str) -> None:
     numbers = {"a": "-0", "b": '{"c":[-0.0,1E+1000]}', "d": "1234567890" * 10}
-    assert piped(node, ("{" + ",".join(f'"{name}/{key}": {text}' for key, text in numbers.items()) + "}").encode(), "json").returncode == 0
+    assert (
+        piped(
+            node, ("{" + ",".join(f'"{name}/{key}": {text}' for key, text in numbers.items()) + "}").encode(), "json"
+        ).returncode
+        == 0
+    )
     assert {key: node.client().get_secret_value(SecretId=f"{name}/{key}")["SecretString"] for key in numbers} == numbers
 
 
@@ -113,14 +131,28 @@ def test_json_numbers_are_stored_as_written(node: Node, name: str) -> None:
 def test_real_sops_and_age_files_are_refused_until_decrypted(node: Node, tmp_path: Path, name: str) -> None:
     tools = conda("go-sops=3.13.1") / "bin", conda("age") / "bin"
     environment = {
-        "PATH": ":".join(map(str, tools)), "HOME": str(tmp_path), "SOPS_DISABLE_VERSION_CHECK": "1", "SOPS_AGE_KEY_FILE": str(tmp_path / "key")}
+        "PATH": ":".join(map(str, tools)),
+        "HOME": str(tmp_path),
+        "SOPS_DISABLE_VERSION_CHECK": "1",
+        "SOPS_AGE_KEY_FILE": str(tmp_path / "key"),
+    }
 
     def run(*command: str) -> bytes:
-        return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, check=True, timeout=60).stdout
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, check=True, timeout=60
+        ).stdout
 
     run("age-keygen", "--output", "key")
     recipient = run("age-keygen", "-y", "key").decode().strip()
-    values = {"A": new_value(" #1"), "B": '"q"', "C": "two\nlines\r\nmore", "D": " ${A} $(b) `c` \\t ", "E": "{", "F": "'", "G_unencrypted": "ü=="}
+    values = {
+        "A": new_value(" #1"),
+        "B": '"q"',
+        "C": "two\nlines\r\nmore",
+        "D": " ${A} $(b) `c` \\t ",
+        "E": "{",
+        "F": "'",
+        "G_unencrypted": "ü==",
+    }
     (tmp_path / "plain.json").write_text(json.dumps(values))
     (tmp_path / "plain.ini").write_text("[app]\na = b\n")
     (tmp_path / "plain.bin").write_text("A=b\n")
@@ -130,10 +162,20 @@ def test_real_sops_and_age_files_are_refused_until_decrypted(node: Node, tmp_pat
         for content in [*forms.values(), run(*encrypt, "plain.ini"), run(*encrypt, "plain.bin")]:
             assert "still encrypted, by sops" in error_for(node, kind, tmp_path / "file", content)
         for armor in ([], ["--armor"]):
-            assert "still encrypted, by age" in error_for(node, kind, tmp_path / "file", run("age", "--recipient", recipient, *armor, "plain.json"))
+            assert "still encrypted, by age" in error_for(
+                node, kind, tmp_path / "file", run("age", "--recipient", recipient, *armor, "plain.json")
+            )
 
     (tmp_path / "secrets.env").write_bytes(forms["dotenv"])
     for form, arguments in (("dotenv", ["env", "--dialect", "sops"]), ("json", ["json"])):
-        done = piped(node, run("sops", "decrypt", "--output-type", form, "secrets.env"), *arguments, "--prefix", f"{name}/{form}/")
+        done = piped(
+            node,
+            run("sops", "decrypt", "--output-type", form, "secrets.env"),
+            *arguments,
+            "--prefix",
+            f"{name}/{form}/",
+        )
         assert done.returncode == 0 and MARKER.encode() not in done.stdout, done.stdout
-        assert {key: node.client().get_secret_value(SecretId=f"{name}/{form}/{key}")["SecretString"] for key in values} == values
+        assert {
+            key: node.client().get_secret_value(SecretId=f"{name}/{form}/{key}")["SecretString"] for key in values
+        } == values

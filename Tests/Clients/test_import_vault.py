@@ -1,4 +1,5 @@
 """`conclave import vault` against a mock. test_import_real_vault.py tests against a real Vault."""
+
 from __future__ import annotations
 
 import json
@@ -55,11 +56,18 @@ def all_are(result: str, vault: Vault) -> tuple[int, dict[str, str]]:
     return 0, dict.fromkeys(vault.secrets, result)
 
 
-def test_values_and_tags_are_imported_and_failures_are_reported_by_name(importer: Importer, vault: Vault, sm, prefix: str) -> None:
+def test_values_and_tags_are_imported_and_failures_are_reported_by_name(
+    importer: Importer, vault: Vault, sm, prefix: str
+) -> None:
     vault.secrets |= {"a b": [VALUE], "closed/x": [VALUE]}
     vault.intercept = lambda path: DENIED if "/closed/" in path else None
     run = importer("--mount", "/kv/")
-    assert run.status == 1 and [name for name, result in run.secrets.items() if result == "created"] == ["app", "app/db", "app/web/key", "top"]
+    assert run.status == 1 and [name for name, result in run.secrets.items() if result == "created"] == [
+        "app",
+        "app/db",
+        "app/web/key",
+        "top",
+    ]
     assert "permission denied" in run.secrets["kv/closed/"] and "cannot be the name" in run.secrets["a b"]
     assert sm.get_secret_value(SecretId=prefix + "app/web/key")["SecretString"] == TEXT
     assert sm.describe_secret(SecretId=prefix + "top")["Tags"] == [{"Key": "owner", "Value": "ops"}]
@@ -75,7 +83,9 @@ def test_import_from_a_kv_version_1_engine(importer: Importer, vault: Vault, sm,
 
 
 def test_only_a_kv_engine_is_read(importer: Importer, vault: Vault) -> None:
-    assert "an engine of type database" in importer("--mount", "db").said and vault.asked == ["/v1/sys/internal/ui/mounts/db"]
+    assert "an engine of type database" in importer("--mount", "db").said and vault.asked == [
+        "/v1/sys/internal/ui/mounts/db"
+    ]
     assert "give --mount kv --folder app" in importer("--mount", "kv/app").said
     # Simulate a gateway that passes only the engine's paths.
     vault.intercept = lambda path: (404, b"no such route") if "/sys/" in path else None
@@ -108,7 +118,11 @@ def test_newest_older_version_becomes_awsprevious(importer: Importer, vault: Vau
     vault.secrets = {"db": [{"n": 1}, {"n": 2}, None, {"n": 4}]}
     assert [importer("--history").secrets["db"] for _ in range(2)] == ["created", "equal"]
     found = versions(sm, prefix + "db", IncludeDeprecated=True)
-    assert {id[-1]: version.get("VersionStages") for id, version in found.items()} == {"1": None, "2": ["AWSPREVIOUS"], "4": ["AWSCURRENT"]}
+    assert {id[-1]: version.get("VersionStages") for id, version in found.items()} == {
+        "1": None,
+        "2": ["AWSPREVIOUS"],
+        "4": ["AWSCURRENT"],
+    }
     assert sm.get_secret_value(SecretId=prefix + "db", VersionStage="AWSPREVIOUS")["SecretString"] == '{"n":2}'
     vault.secrets["db"].append({"n": 5})
     assert [importer("--history", "--overwrite").secrets["db"] for _ in range(2)] == ["overwritten", "equal"]
@@ -133,9 +147,12 @@ def test_vault_address_may_include_a_path(importer: Importer, vault: Vault) -> N
     assert "is the address that of Vault's API?" in importer().secrets["kv/"]
 
 
-def test_redirects_are_followed_only_to_https_and_the_same_secret(importer: Importer, vault: Vault, certificate: Path, tmp_path: Path) -> None:
+def test_redirects_are_followed_only_to_https_and_the_same_secret(
+    importer: Importer, vault: Vault, certificate: Path, tmp_path: Path
+) -> None:
     vault.secrets["a@b"] = [VALUE]
     with serving(certificate) as standby, serving(certify(tmp_path, "stranger", hosts=["127.0.0.1"])) as stranger:
+
         def through(location: Callable[[str], str]) -> Import:
             standby.asked.clear()
             standby.intercept = lambda path: (307, b"", {"Location": location(path.replace("%40", "@"))})
@@ -151,9 +168,13 @@ def test_redirects_are_followed_only_to_https_and_the_same_secret(importer: Impo
 
 def test_path_that_vault_normalizes_is_not_mistaken_for_another(importer: Importer, vault: Vault) -> None:
     vault.secrets = {"app//db": [VALUE], "app/db": [{"other": 1}], "app/../top": [VALUE]}
-    vault.intercept = lambda path: (301, b"", {"Location": clean}) if (clean := re.sub(r"/(app/\.\.)?/", "/", path)) != path else None
+    vault.intercept = lambda path: (
+        (301, b"", {"Location": clean}) if (clean := re.sub(r"/(app/\.\.)?/", "/", path)) != path else None
+    )
     run = importer()
-    assert run.status == 1 and run.secrets.pop("app/db") == "created" and run.secrets.keys() == {"kv/app//", "kv/app/../"}
+    assert (
+        run.status == 1 and run.secrets.pop("app/db") == "created" and run.secrets.keys() == {"kv/app//", "kv/app/../"}
+    )
     assert all(result.endswith("redirected to another path") for result in run.secrets.values())
 
 
@@ -177,7 +198,9 @@ def test_import_waits_out_a_rate_limit_and_reports_progress(importer: Importer, 
 def test_second_run_imports_missing_secrets_first(importer: Importer, vault: Vault) -> None:
     def with_quota() -> Import:
         vault.asked.clear()
-        vault.intercept = lambda _: (429, {}, {"Retry-After": "86400"}) if sum("/data/" in path for path in vault.asked) > 2 else None
+        vault.intercept = lambda _: (
+            (429, {}, {"Retry-After": "86400"}) if sum("/data/" in path for path in vault.asked) > 2 else None
+        )
         return importer()
 
     first = with_quota()
@@ -188,16 +211,26 @@ def test_second_run_imports_missing_secrets_first(importer: Importer, vault: Vau
     assert [result.split()[0] for result in importer().secrets.values()] == ["different", "equal", "equal", "equal"]
 
 
-def test_oversized_or_deeply_nested_secret_does_not_block_others(importer: Importer, vault: Vault, sm, prefix: str) -> None:
+def test_oversized_or_deeply_nested_secret_does_not_block_others(
+    importer: Importer, vault: Vault, sm, prefix: str
+) -> None:
     def nested(depth: int) -> str:
         return '{"a":' * depth + "1" * 40 + "}" * depth
 
     vault.secrets = {
-        "deep": [json.loads(nested(60))], "deeper": [json.loads(nested(200))], "huge": [{"a": "x" * (17 << 20)}], "large": [{"a": "x" * (2 << 20)}],
-        "small": [VALUE]}
+        "deep": [json.loads(nested(60))],
+        "deeper": [json.loads(nested(200))],
+        "huge": [{"a": "x" * (17 << 20)}],
+        "large": [{"a": "x" * (2 << 20)}],
+        "small": [VALUE],
+    }
     run = importer()
     assert (run.status, run.secrets["deep"], run.secrets["small"]) == (1, "created", "created")
-    assert "nested more than 100" in run.secrets["deeper"] and "larger than 16 MiB" in run.secrets["huge"] and "too long" in run.secrets["large"]
+    assert (
+        "nested more than 100" in run.secrets["deeper"]
+        and "larger than 16 MiB" in run.secrets["huge"]
+        and "too long" in run.secrets["large"]
+    )
     assert sm.get_secret_value(SecretId=prefix + "deep")["SecretString"] == nested(60)
 
 
@@ -207,7 +240,9 @@ def test_listing_larger_than_one_mebibyte_is_accepted(importer: Importer, vault:
     assert importer().outcome == (0, {"top": "created"})
 
 
-def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(importer: Importer, root: Path, tmp_path: Path) -> None:
+def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(
+    importer: Importer, root: Path, tmp_path: Path
+) -> None:
     chain = [root]
     for number in range(5):
         chain.append(certify(tmp_path, f"issuing-{number}", chain[-1]))
@@ -218,9 +253,15 @@ def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(importer: Impor
     with serving(leaf) as server:
         server.secrets = {"top": [VALUE]}
         for anchor in (root, chain[2], chain[-1], pinned):
-            assert importer("--dry-run", VAULT_ADDR=server.url, VAULT_CACERT=anchor).outcome == (0, {"top": "created"}), anchor.name
+            assert importer("--dry-run", VAULT_ADDR=server.url, VAULT_CACERT=anchor).outcome == (
+                0,
+                {"top": "created"},
+            ), anchor.name
         # A certificate that merely shares an issuer with one in the chain is not a trust anchor.
-        for other in (certify(tmp_path, "sibling", root), certify(tmp_path, "neighbour", chain[-1], hosts=["127.0.0.1"])):
+        for other in (
+            certify(tmp_path, "sibling", root),
+            certify(tmp_path, "neighbour", chain[-1], hosts=["127.0.0.1"]),
+        ):
             said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other).said
             assert "is not trusted" in said and "VAULT_CACERT" in said and "tls/ca.pem" not in said
     with serving(certify(tmp_path, "misnamed", root, hosts=["vault.test"])) as server:
@@ -234,7 +275,9 @@ def test_p521_server_key_works_with_tls_12(importer: Importer, root: Path, tmp_p
         assert importer(VAULT_ADDR=server.url).outcome == (0, {"top": "created"})
 
 
-def test_ca_certificates_are_loaded_from_a_directory(importer: Importer, vault: Vault, root: Path, tmp_path: Path) -> None:
+def test_ca_certificates_are_loaded_from_a_directory(
+    importer: Importer, vault: Vault, root: Path, tmp_path: Path
+) -> None:
     (tmp_path / "README").write_text("no certificate")
     (tmp_path / "dangling.0").symlink_to("gone")
     assert "has no readable file with a PEM certificate" in importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).said
@@ -246,10 +289,15 @@ def test_ca_certificates_are_loaded_from_a_directory(importer: Importer, vault: 
     assert importer("--from-ca-bundle", tmp_path / "link").outcome == all_are("equal", vault)
 
 
-def test_client_certificate_is_validated_and_presented(importer: Importer, vault: Vault, root: Path, certificate: Path, tmp_path: Path) -> None:
+def test_client_certificate_is_validated_and_presented(
+    importer: Importer, vault: Vault, root: Path, certificate: Path, tmp_path: Path
+) -> None:
     vault.context.load_verify_locations(root)
     vault.context.verify_mode = ssl.CERT_REQUIRED
     client = certify(tmp_path, "client", root, hosts=["client.test"], usage="clientAuth")
     assert "needs both" in importer(VAULT_CLIENT_CERT=client).said
-    assert "belongs to another certificate" in importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(certificate)).said
+    assert (
+        "belongs to another certificate"
+        in importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(certificate)).said
+    )
     assert importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(client)).outcome == all_are("created", vault)

@@ -1,4 +1,5 @@
 """The KMS API on its own, tested with boto3 (kms-api.md)."""
+
 from __future__ import annotations
 
 import json
@@ -31,26 +32,45 @@ def key(kms):
 
 
 def listed(kms, operation, member, **members):
-    return [item for page in kms.get_paginator(operation).paginate(PaginationConfig={"PageSize": 2}, **members) for item in page[member]]
+    return [
+        item
+        for page in kms.get_paginator(operation).paginate(PaginationConfig={"PageSize": 2}, **members)
+        for item in page[member]
+    ]
 
 
 def test_concurrently_created_keys_all_exist(kms):
     with ThreadPoolExecutor(10) as pool:
         made = list(pool.map(lambda number: kms.create_key(Description=f"ü {number}")["KeyMetadata"], range(10)))
     assert [kms.describe_key(KeyId=key["KeyId"])["KeyMetadata"] for key in made] == made
-    assert made[0].items() >= {"Arn": f"{HERE}:key/{made[0]['KeyId']}", "KeyState": "Enabled", "KeyManager": "CUSTOMER", "Description": "ü 0"}.items()
+    assert (
+        made[0].items()
+        >= {
+            "Arn": f"{HERE}:key/{made[0]['KeyId']}",
+            "KeyState": "Enabled",
+            "KeyManager": "CUSTOMER",
+            "Description": "ü 0",
+        }.items()
+    )
     arns = [key["KeyArn"] for key in listed(kms, "list_keys", "Keys")]
     assert len(arns) == len(set(arns)) and {key["Arn"] for key in made} < set(arns)
     kms.update_key_description(KeyId=made[0]["Arn"], Description="")
     assert kms.describe_key(KeyId=made[0]["Arn"])["KeyMetadata"]["Description"] == ""
 
 
-@pytest.mark.parametrize(("given", "text"), [
-    ("x", "Invalid keyId 'x'"), ("ä" * 18, f"Invalid keyId '{'ä' * 18}'"), ("arn:aws:kms", "Invalid arn arn:aws:kms"),
-    (UNKNOWN, f"Key '{HERE}:key/{UNKNOWN}' does not exist"), (f"arn:aws:kms:eu-north-1:{ACCOUNT}:key/{UNKNOWN}", "Invalid arn eu-north-1"),
-    ("mrk-" + "a1" * 16, f"Key '{HERE}:key/mrk-{'a1' * 16}' does not exist"), ("mrk-a1", "Invalid keyId 'mrk-a1'"),
-    pytest.param("alias/" + "n" * 2000, f"Alias {HERE}:alias/{'n' * 2000} is not found.", id="long alias"),
-])
+@pytest.mark.parametrize(
+    ("given", "text"),
+    [
+        ("x", "Invalid keyId 'x'"),
+        ("ä" * 18, f"Invalid keyId '{'ä' * 18}'"),
+        ("arn:aws:kms", "Invalid arn arn:aws:kms"),
+        (UNKNOWN, f"Key '{HERE}:key/{UNKNOWN}' does not exist"),
+        (f"arn:aws:kms:eu-north-1:{ACCOUNT}:key/{UNKNOWN}", "Invalid arn eu-north-1"),
+        ("mrk-" + "a1" * 16, f"Key '{HERE}:key/mrk-{'a1' * 16}' does not exist"),
+        ("mrk-a1", "Invalid keyId 'mrk-a1'"),
+        pytest.param("alias/" + "n" * 2000, f"Alias {HERE}:alias/{'n' * 2000} is not found.", id="long alias"),
+    ],
+)
 def test_invalid_or_unknown_key_ids_are_not_found(kms, given, text):
     with refusal("NotFoundException", text):
         kms.describe_key(KeyId=given)
@@ -59,12 +79,27 @@ def test_invalid_or_unknown_key_ids_are_not_found(kms, given, text):
 def test_invalid_input_is_rejected(kms, key):
     text = {"KeyId": key, "Plaintext": b"x"}
     for call, members, *error in [
-        (kms.encrypt, {**text, "Plaintext": b"x" * 4097}, "ValidationException", violation(too_long(4096), at="plaintext")),
+        (
+            kms.encrypt,
+            {**text, "Plaintext": b"x" * 4097},
+            "ValidationException",
+            violation(too_long(4096), at="plaintext"),
+        ),
         (kms.encrypt, {**text, "EncryptionContext": {"a": ""}}, "ValidationException", "Invalid EncryptionContext"),
-        (kms.encrypt, {**text, "EncryptionContext": {"a": "x" * 8150}}, "ValidationException", "Invalid EncryptionContext"),
+        (
+            kms.encrypt,
+            {**text, "EncryptionContext": {"a": "x" * 8150}},
+            "ValidationException",
+            "Invalid EncryptionContext",
+        ),
         (kms.encrypt, {**text, "EncryptionAlgorithm": "SM2PKE"}, "InvalidKeyUsageException"),
         (kms.encrypt, {**text, "DryRun": True}, "DryRunOperationException"),
-        (kms.generate_data_key, {"KeyId": key}, "ValidationException", "Please specify either number of bytes or key spec."),
+        (
+            kms.generate_data_key,
+            {"KeyId": key},
+            "ValidationException",
+            "Please specify either number of bytes or key spec.",
+        ),
         (kms.generate_random, {}, "ValidationException", "NumberOfBytes is required."),
         (kms.generate_random, {"NumberOfBytes": 1, "Recipient": {}}, "UnsupportedOperationException"),
         (kms.create_key, {"KeySpec": "RSA_2048", "KeyUsage": "SIGN_VERIFY"}, "UnsupportedOperationException"),
@@ -73,11 +108,24 @@ def test_invalid_input_is_rejected(kms, key):
         (kms.create_key, {"Policy": key_policy(let(ACCOUNT, "kms:*", Sid="x" * 32768))}, "LimitExceededException"),
         (kms.list_keys, {"Marker": "other"}, "InvalidMarkerException"),
         (kms.retire_grant, {"GrantToken": "other"}, "InvalidGrantTokenException"),
-        (kms.create_grant, {"KeyId": key, "GranteePrincipal": "nobody", "Operations": ["Decrypt"]}, "InvalidArnException"),
+        (
+            kms.create_grant,
+            {"KeyId": key, "GranteePrincipal": "nobody", "Operations": ["Decrypt"]},
+            "InvalidArnException",
+        ),
         (kms.create_alias, {"AliasName": "name", "TargetKeyId": key}, "ValidationException"),
         (kms.create_alias, {"AliasName": "alias/aws/x", "TargetKeyId": key}, "NotAuthorizedException"),
-        (kms.create_alias, {"AliasName": "alias/a:alias/aws/secretsmanager", "TargetKeyId": key}, "InvalidAliasNameException"),
-        (kms.schedule_key_deletion, {"KeyId": key, "PendingWindowInDays": 0}, "ValidationException", "PendingWindowInDays must be between 7 and 30"),
+        (
+            kms.create_alias,
+            {"AliasName": "alias/a:alias/aws/secretsmanager", "TargetKeyId": key},
+            "InvalidAliasNameException",
+        ),
+        (
+            kms.schedule_key_deletion,
+            {"KeyId": key, "PendingWindowInDays": 0},
+            "ValidationException",
+            "PendingWindowInDays must be between 7 and 30",
+        ),
     ]:
         with refusal(*error):
             call(**members)
@@ -100,14 +148,19 @@ def test_ciphertext_identifies_its_key_and_is_bound_to_its_context(node, kms, ke
     opened = kms.decrypt(CiphertextBlob=blob, EncryptionContext=dict(reversed(context.items())))
     assert (opened["Plaintext"], opened["KeyId"]) == (value.encode(), key) and value.encode() not in blob
     others = [{}, {**context, "more": "x"}, *({**context, name: "x"} for name in context)]
-    damaged = [blob[:i] + bytes([blob[i] ^ 1]) + blob[i + 1:] for i in range(len(blob))] + [blob[:-1], b"x"]
+    damaged = [blob[:i] + bytes([blob[i] ^ 1]) + blob[i + 1 :] for i in range(len(blob))] + [blob[:-1], b"x"]
     tries = [(blob, other) for other in others] + [(other, context) for other in damaged]
-    assert {outcome(kms.decrypt, CiphertextBlob=one, EncryptionContext=given) for one, given in tries} == {"InvalidCiphertextException"}
+    assert {outcome(kms.decrypt, CiphertextBlob=one, EncryptionContext=given) for one, given in tries} == {
+        "InvalidCiphertextException"
+    }
     second = make_key(node)
     assert outcome(kms.decrypt, CiphertextBlob=blob, EncryptionContext=context, KeyId=second) == "IncorrectKeyException"
     moved = kms.re_encrypt(CiphertextBlob=blob, SourceEncryptionContext=context, DestinationKeyId=second)
     kms.disable_key(KeyId=key)
-    assert (moved["SourceKeyId"], kms.decrypt(CiphertextBlob=moved["CiphertextBlob"])["Plaintext"]) == (key, value.encode())
+    assert (moved["SourceKeyId"], kms.decrypt(CiphertextBlob=moved["CiphertextBlob"])["Plaintext"]) == (
+        key,
+        value.encode(),
+    )
 
 
 def test_data_keys_and_random_bytes(kms, key):
@@ -125,7 +178,11 @@ def test_key_state_transitions(kms, key):
         kms.cancel_key_deletion(KeyId=key)
     date = kms.schedule_key_deletion(KeyId=key)["DeletionDate"]
     shown = kms.describe_key(KeyId=key)["KeyMetadata"]
-    assert (shown["KeyState"], shown["DeletionDate"], (date - shown["CreationDate"]).days) == ("PendingDeletion", date, 30)
+    assert (shown["KeyState"], shown["DeletionDate"], (date - shown["CreationDate"]).days) == (
+        "PendingDeletion",
+        date,
+        30,
+    )
     for call in (kms.enable_key, kms.disable_key, kms.schedule_key_deletion, kms.rotate_key_on_demand):
         with refusal("KMSInvalidStateException", f"{key} is pending deletion."):
             call(KeyId=key)
@@ -145,8 +202,13 @@ def test_each_rotation_adds_new_material_and_keeps_the_old(kms, key):
     for number in range(26):
         blobs.append(kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"])
         assert outcome(kms.rotate_key_on_demand, KeyId=key) == ("ok" if number < 25 else "LimitExceededException")
-    materials = [row["KeyMaterialId"] for row in listed(kms, "list_key_rotations", "Rotations", KeyId=key, IncludeKeyMaterial="ALL_KEY_MATERIAL")]
-    assert [kms.decrypt(CiphertextBlob=blob)["KeyMaterialId"] for blob in blobs] == materials and len(set(materials)) == 26
+    materials = [
+        row["KeyMaterialId"]
+        for row in listed(kms, "list_key_rotations", "Rotations", KeyId=key, IncludeKeyMaterial="ALL_KEY_MATERIAL")
+    ]
+    assert [kms.decrypt(CiphertextBlob=blob)["KeyMaterialId"] for blob in blobs] == materials and len(
+        set(materials)
+    ) == 26
     assert kms.get_key_rotation_status(KeyId=key)["NextRotationDate"] == due
     kms.disable_key_rotation(KeyId=key)
     assert kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"] is False
@@ -160,8 +222,14 @@ def test_alias_lifecycle(node, kms, key):
         kms.create_alias(AliasName=alias, TargetKeyId=second)
     blob = kms.encrypt(KeyId=alias, Plaintext=b"x")["CiphertextBlob"]
     kms.update_alias(AliasName=alias, TargetKeyId=second)
-    assert (kms.decrypt(CiphertextBlob=blob)["KeyId"], kms.encrypt(KeyId=f"{HERE}:{alias}", Plaintext=b"x")["KeyId"]) == (key, second)
-    assert [[row["AliasName"] for row in kms.list_aliases(KeyId=one)["Aliases"]] for one in (key, second)] == [[], [alias]]
+    assert (
+        kms.decrypt(CiphertextBlob=blob)["KeyId"],
+        kms.encrypt(KeyId=f"{HERE}:{alias}", Plaintext=b"x")["KeyId"],
+    ) == (key, second)
+    assert [[row["AliasName"] for row in kms.list_aliases(KeyId=one)["Aliases"]] for one in (key, second)] == [
+        [],
+        [alias],
+    ]
     assert outcome(kms.disable_key, KeyId=alias) == "NotFoundException"
     kms.delete_alias(AliasName=alias)
     assert outcome(kms.describe_key, KeyId=alias) == outcome(kms.delete_alias, AliasName=alias) == "NotFoundException"
@@ -172,22 +240,34 @@ def test_a_managed_key_is_listed_and_read_only(kms, key, alias):
     shown = kms.describe_key(KeyId=alias)["KeyMetadata"]
     managed = shown["KeyId"]
     assert (shown["KeyManager"], shown["KeyState"]) == ("AWS", "Enabled")
-    assert all(kms.describe_key(KeyId=given)["KeyMetadata"] == shown for given in (managed, shown["Arn"], f"{HERE}:{alias}"))
-    assert [row["AliasName"] for row in listed(kms, "list_aliases", "Aliases") if row["TargetKeyId"] == managed] == [alias]
+    assert all(
+        kms.describe_key(KeyId=given)["KeyMetadata"] == shown for given in (managed, shown["Arn"], f"{HERE}:{alias}")
+    )
+    assert [row["AliasName"] for row in listed(kms, "list_aliases", "Aliases") if row["TargetKeyId"] == managed] == [
+        alias
+    ]
     assert [row["AliasName"] for row in kms.list_aliases(KeyId=managed)["Aliases"]] == [alias]
     assert [row["KeyArn"] for row in listed(kms, "list_keys", "Keys") if row["KeyId"] == managed] == [shown["Arn"]]
     assert json.loads(kms.get_key_policy(KeyId=managed)["Policy"])["Id"].startswith("auto-" + alias.rpartition("/")[2])
     assert kms.list_grants(KeyId=managed)["Grants"] == kms.list_resource_tags(KeyId=managed)["Tags"] == []
     assert outcome(kms.get_key_rotation_status, KeyId=managed) == "ok"
     for call, members in [
-        (kms.disable_key, {}), (kms.schedule_key_deletion, {}), (kms.rotate_key_on_demand, {}), (kms.encrypt, {"Plaintext": b"x"}),
-        (kms.put_key_policy, {"Policy": key_policy()}), (kms.update_key_description, {"Description": "d"}),
+        (kms.disable_key, {}),
+        (kms.schedule_key_deletion, {}),
+        (kms.rotate_key_on_demand, {}),
+        (kms.encrypt, {"Plaintext": b"x"}),
+        (kms.put_key_policy, {"Policy": key_policy()}),
+        (kms.update_key_description, {"Description": "d"}),
         (kms.tag_resource, {"Tags": [{"TagKey": "k", "TagValue": "v"}]}),
         (kms.create_grant, {"GranteePrincipal": f"arn:aws:iam::{ACCOUNT}:root", "Operations": ["Decrypt"]}),
     ]:
         assert outcome(call, KeyId=managed, **members) == DENIED, call
     assert outcome(kms.create_alias, AliasName=new_name("alias/"), TargetKeyId=managed) == DENIED
-    assert outcome(kms.delete_alias, AliasName=alias) == outcome(kms.update_alias, AliasName=alias, TargetKeyId=key) == "NotAuthorizedException"
+    assert (
+        outcome(kms.delete_alias, AliasName=alias)
+        == outcome(kms.update_alias, AliasName=alias, TargetKeyId=key)
+        == "NotAuthorizedException"
+    )
     assert kms.describe_key(KeyId=alias)["KeyMetadata"] == shown
 
 
@@ -197,11 +277,16 @@ def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
     key = make_key(node, let(bob.arn, "kms:Decrypt", Effect="Deny"))
     blob = kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     for caller, reason in [
-        (ann, "because no identity-based policy allows the kms:Decrypt action"), (bob, "with an explicit deny in a resource-based policy"),
+        (ann, "because no identity-based policy allows the kms:Decrypt action"),
+        (bob, "with an explicit deny in a resource-based policy"),
     ]:
-        with refusal(DENIED, f"User: {caller.arn} is not authorized to perform: kms:Decrypt on resource: {key} {reason}"):
+        with refusal(
+            DENIED, f"User: {caller.arn} is not authorized to perform: kms:Decrypt on resource: {key} {reason}"
+        ):
             caller.kms.decrypt(CiphertextBlob=blob)
-    with refusal(DENIED, containing=["on the resource associated with this ciphertext because the resource does not exist"]):
+    with refusal(
+        DENIED, containing=["on the resource associated with this ciphertext because the resource does not exist"]
+    ):
         neighbour(node).kms.decrypt(CiphertextBlob=blob)
 
 
@@ -213,16 +298,24 @@ def test_key_policy_takes_precedence(node, kms, key):
     reason = "because no identity-based policy allows the kms:DescribeKey action"
     with refusal(DENIED, f"User: {ann.arn} is not authorized to perform: kms:DescribeKey on resource: {key} {reason}"):
         ann.kms.describe_key(KeyId=key)
-    with refusal("MalformedPolicyDocumentException", "Policy contains a statement with one or more invalid principals."):
+    with refusal(
+        "MalformedPolicyDocumentException", "Policy contains a statement with one or more invalid principals."
+    ):
         kms.put_key_policy(KeyId=key, Policy=key_policy(let(ann.arn + "x", "kms:*")))
     only_ann = policy(let(ann.arn, "kms:DescribeKey"))
-    with refusal("MalformedPolicyDocumentException", "The new key policy will not allow you to update the key policy in the future."):
+    with refusal(
+        "MalformedPolicyDocumentException",
+        "The new key policy will not allow you to update the key policy in the future.",
+    ):
         kms.put_key_policy(KeyId=key, Policy=only_ann)
     kms.put_key_policy(KeyId=key, Policy=only_ann, BypassPolicyLockoutSafetyCheck=True)
     assert [outcome(client.describe_key, KeyId=key) for client in (ann.kms, admin.kms, kms)] == ["ok", DENIED, DENIED]
     # Only the account's root can recover from a lockout.
     assert kms.get_key_policy(KeyId=key)["Policy"] == only_ann
-    assert [outcome(client.put_key_policy, KeyId=key, Policy=key_policy()) for client in (admin.kms, kms)] == [DENIED, "ok"]
+    assert [outcome(client.put_key_policy, KeyId=key, Policy=key_policy()) for client in (admin.kms, kms)] == [
+        DENIED,
+        "ok",
+    ]
 
 
 def test_each_operation_needs_its_own_permission(node, kms, key):
@@ -230,19 +323,36 @@ def test_each_operation_needs_its_own_permission(node, kms, key):
     alias = new_name("alias/")
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     given = {
-        "KeyId": key, "TargetKeyId": key, "DestinationKeyId": key, "AliasName": alias, "Description": "", "Plaintext": b"x", "NumberOfBytes": 1,
-        "CiphertextBlob": kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"], "Policy": key_policy(), "Tags": [], "TagKeys": [],
-        "GranteePrincipal": admin.arn, "RetiringPrincipal": admin.arn, "Operations": ["Decrypt"],
+        "KeyId": key,
+        "TargetKeyId": key,
+        "DestinationKeyId": key,
+        "AliasName": alias,
+        "Description": "",
+        "Plaintext": b"x",
+        "NumberOfBytes": 1,
+        "CiphertextBlob": kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"],
+        "Policy": key_policy(),
+        "Tags": [],
+        "TagKeys": [],
+        "GranteePrincipal": admin.arn,
+        "RetiringPrincipal": admin.arn,
+        "Operations": ["Decrypt"],
         "GrantId": kms.create_grant(KeyId=key, GranteePrincipal=admin.arn, Operations=["Decrypt"])["GrantId"],
     }
     tried = 0
     for method, operation in kms.meta.method_to_api_mapping.items():
         if outcome(getattr(kms, method)) == "UnknownOperationException":
             continue
-        members = {name: given[name] for name in kms.meta.service_model.operation_model(operation).input_shape.members if name in given}
+        members = {
+            name: given[name]
+            for name in kms.meta.service_model.operation_model(operation).input_shape.members
+            if name in given
+        }
         for action in ["ReEncryptFrom", "ReEncryptTo"] if operation == "ReEncrypt" else [operation]:
             denial = policy({"Effect": "Deny", "Action": f"kms:{action}", "Resource": "*"})
-            node.client(service="iam").put_user_policy(UserName=admin.arn.split("/")[-1], PolicyName="but", PolicyDocument=denial)
+            node.client(service="iam").put_user_policy(
+                UserName=admin.arn.split("/")[-1], PolicyName="but", PolicyDocument=denial
+            )
             with refusal(DENIED, containing=[f"kms:{action} "]):
                 getattr(admin.kms, method)(**members)
         tried += 1
@@ -255,25 +365,44 @@ def test_key_policy_condition_keys(node, kms, key):
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     kms.tag_resource(KeyId=key, Tags=[{"TagKey": "Team", "TagValue": "red"}])
     facts = {
-        "kms:EncryptionContext:App": "shop", "kms:EncryptionContextKeys": "App", "kms:CallerAccount": ACCOUNT, "kms:RequestAlias": alias,
-        "kms:ResourceAliases": alias, "aws:ResourceTag/Team": "red",
+        "kms:EncryptionContext:App": "shop",
+        "kms:EncryptionContextKeys": "App",
+        "kms:CallerAccount": ACCOUNT,
+        "kms:RequestAlias": alias,
+        "kms:ResourceAliases": alias,
+        "aws:ResourceTag/Team": "red",
     }
     for name, fact in facts.items():
         for wanted, expected in [(fact, "ok"), ("other", DENIED)]:
-            kms.put_key_policy(KeyId=key, Policy=key_policy(let(ann.arn, "kms:Encrypt", Condition={"ForAnyValue:StringEquals": {name: wanted}})))
-            assert outcome(ann.kms.encrypt, KeyId=alias, Plaintext=b"x", EncryptionContext={"App": "shop"}) == expected, name
+            kms.put_key_policy(
+                KeyId=key,
+                Policy=key_policy(let(ann.arn, "kms:Encrypt", Condition={"ForAnyValue:StringEquals": {name: wanted}})),
+            )
+            assert (
+                outcome(ann.kms.encrypt, KeyId=alias, Plaintext=b"x", EncryptionContext={"App": "shop"}) == expected
+            ), name
 
 
 def test_changing_the_case_of_a_context_key_does_not_bypass_a_deny(node, kms):
-    key = make_key(node, let("*", "kms:Encrypt", Effect="Deny", Condition={"StringEquals": {"kms:EncryptionContext:app": "bank"}}))
+    key = make_key(
+        node, let("*", "kms:Encrypt", Effect="Deny", Condition={"StringEquals": {"kms:EncryptionContext:app": "bank"}})
+    )
     contexts = [{"app": "shop"}, {"APP": "bank"}, {"App": "shop", "app": "bank"}]
-    assert [outcome(kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=context) for context in contexts] == ["ok", DENIED, DENIED]
+    assert [outcome(kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=context) for context in contexts] == [
+        "ok",
+        DENIED,
+        DENIED,
+    ]
 
 
 def test_cross_account_use_needs_both_accounts_and_excludes_management(node, kms, key):
     other = neighbour(node)
     idle = user(node, of=other)
-    assert outcome(other.kms.describe_key, KeyId=key) == outcome(other.kms.describe_key, KeyId=f"{HERE}:key/{UNKNOWN}") == DENIED
+    assert (
+        outcome(other.kms.describe_key, KeyId=key)
+        == outcome(other.kms.describe_key, KeyId=f"{HERE}:key/{UNKNOWN}")
+        == DENIED
+    )
     kms.put_key_policy(KeyId=key, Policy=key_policy(let(other.arn, "kms:*")))
     blob = other.kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     assert outcome(other.kms.disable_key, KeyId=key) == outcome(idle.kms.decrypt, CiphertextBlob=blob) == DENIED
@@ -287,21 +416,35 @@ def test_grant_constraints_delegation_and_revocation(node, kms, key):
     bob = user(node)
     context = {"app": "shop"}
     request = {
-        "KeyId": key, "GranteePrincipal": ann.arn, "RetiringPrincipal": bob.arn, "Operations": ["CreateGrant", "Encrypt"], "Name": "one",
+        "KeyId": key,
+        "GranteePrincipal": ann.arn,
+        "RetiringPrincipal": bob.arn,
+        "Operations": ["CreateGrant", "Encrypt"],
+        "Name": "one",
         "Constraints": {"EncryptionContextSubset": context},
     }
     grant = kms.create_grant(**request)
     assert kms.create_grant(**request)["GrantId"] == grant["GrantId"]
     [shown] = kms.list_grants(KeyId=key)["Grants"]
-    assert shown.items() >= request.items() and kms.list_retirable_grants(RetiringPrincipal=bob.arn)["Grants"] == [shown]
+    assert shown.items() >= request.items() and kms.list_retirable_grants(RetiringPrincipal=bob.arn)["Grants"] == [
+        shown
+    ]
 
     def encrypts(who, **given):
         return outcome(who.kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=given) == "ok"
 
     assert encrypts(ann, **context, more="x") and not encrypts(ann) and not encrypts(bob, **context)
     # A grantee cannot delegate more than its own grant allows.
-    narrower = {"KeyId": key, "GranteePrincipal": bob.arn, "Operations": ["Encrypt"], "Constraints": {"EncryptionContextEquals": context}}
-    assert {outcome(ann.kms.create_grant, **{**narrower, **more}) for more in ({"Operations": ["Decrypt"]}, {"Constraints": {}})} == {DENIED}
+    narrower = {
+        "KeyId": key,
+        "GranteePrincipal": bob.arn,
+        "Operations": ["Encrypt"],
+        "Constraints": {"EncryptionContextEquals": context},
+    }
+    assert {
+        outcome(ann.kms.create_grant, **{**narrower, **more})
+        for more in ({"Operations": ["Decrypt"]}, {"Constraints": {}})
+    } == {DENIED}
     passed = ann.kms.create_grant(**narrower)["GrantId"]
     assert encrypts(bob, **context) and not encrypts(bob, **context, more="x")
     assert [outcome(who.kms.retire_grant, GrantToken=grant["GrantToken"]) for who in (ann, bob)] == [DENIED, "ok"]

@@ -1,4 +1,5 @@
 """Unmodified third-party tools that use KMS."""
+
 from __future__ import annotations
 
 import base64
@@ -28,7 +29,15 @@ def environment(node, tmp_path):
 @pytest.fixture
 def run(environment, tmp_path):
     def printed(*arguments):
-        done = subprocess.run(arguments, env=environment, cwd=tmp_path, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            arguments,
+            env=environment,
+            cwd=tmp_path,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -41,7 +50,9 @@ def test_aws_cli_encrypts_and_decrypts(run, tmp_path, value):
         return run(AWS, "kms", *arguments, "--output", "text", "--query", member).strip()
 
     (tmp_path / "plain").write_text(value)
-    blob = kms("CiphertextBlob", "encrypt", "--key-id", kms("KeyMetadata.KeyId", "create-key"), "--plaintext", "fileb://plain")
+    blob = kms(
+        "CiphertextBlob", "encrypt", "--key-id", kms("KeyMetadata.KeyId", "create-key"), "--plaintext", "fileb://plain"
+    )
     (tmp_path / "blob").write_bytes(base64.b64decode(blob))
     assert base64.b64decode(kms("Plaintext", "decrypt", "--ciphertext-blob", "fileb://blob")) == value.encode()
 
@@ -50,7 +61,9 @@ def test_encryption_sdk_encrypts_and_decrypts(node, environment, monkeypatch, va
     monkeypatch.setattr(os, "environ", environment)
 
     def keys(*arns):
-        return aws_encryption_sdk.StrictAwsKmsMasterKeyProvider(key_ids=arns, botocore_session=botocore.session.Session())
+        return aws_encryption_sdk.StrictAwsKmsMasterKeyProvider(
+            key_ids=arns, botocore_session=botocore.session.Session()
+        )
 
     first = make_key(node)
     second = make_key(node)
@@ -78,7 +91,10 @@ def test_terraform_creates_and_destroys_a_key(node, sm, tmp_path, name):
     terraform("init")
     terraform("apply", "-auto-approve", name=name)
     key = kms.describe_key(KeyId=f"alias/{name}")["KeyMetadata"]["Arn"]
-    assert sm.describe_secret(SecretId=name)["KmsKeyId"] == key and kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"]
+    assert (
+        sm.describe_secret(SecretId=name)["KmsKeyId"] == key
+        and kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"]
+    )
     terraform("plan", "-detailed-exitcode", name=name)
     terraform("destroy", "-auto-approve", name=name)
     assert kms.describe_key(KeyId=key)["KeyMetadata"]["KeyState"] == "PendingDeletion"

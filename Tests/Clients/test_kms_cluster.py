@@ -1,4 +1,5 @@
 """KMS keys on three nodes: once a change to a key is acknowledged, every later call on any node observes it."""
+
 from __future__ import annotations
 
 import threading
@@ -32,7 +33,9 @@ def cluster(tmp_path_factory):
 def read_once(sm, name, value, key):
     """Creates a secret and reads it, so that the node has its key cached."""
     sm.create_secret(Name=name, SecretString=value, KmsKeyId=key)
-    wait_for_access(lambda: sm.get_secret_value(SecretId=name), lambda: "LastAccessedDate" in sm.describe_secret(SecretId=name))
+    wait_for_access(
+        lambda: sm.get_secret_value(SecretId=name), lambda: "LastAccessedDate" in sm.describe_secret(SecretId=name)
+    )
 
 
 def test_revoking_key_access_takes_effect_on_every_node_at_once(cluster, name, value):
@@ -62,10 +65,14 @@ def test_write_that_races_a_key_change_ends_up_under_the_new_key(cluster, name):
     one.create_secret(Name=name, SecretString=new_value())
     with ThreadPoolExecutor(2) as pool:
         for key in [make_key(cluster), make_key(cluster), ""] * 10:
-            writes = [pool.submit(client.put_secret_value, SecretId=name, SecretString=new_value()) for client in (two, three)]
+            writes = [
+                pool.submit(client.put_secret_value, SecretId=name, SecretString=new_value()) for client in (two, three)
+            ]
             one.update_secret(SecretId=name, KmsKeyId=key)
             written = {write.result()["VersionId"]: [key or "DefaultEncryptionKey"] for write in writes}
-            assert {row["VersionId"]: row["KmsKeyIds"] for row in one.list_secret_version_ids(SecretId=name)["Versions"]} == written
+            assert {
+                row["VersionId"]: row["KmsKeyIds"] for row in one.list_secret_version_ids(SecretId=name)["Versions"]
+            } == written
 
 
 class Readers:
@@ -90,10 +97,15 @@ class Readers:
                 continue
 
     def get(self, expected, nodes):
-        """Starts a new phase, waits for enough responses from each of `nodes`, and asserts that all equal `expected`.
+        """Starts a new phase, waits for enough responses from each of `nodes`, and asserts that all equal
+        `expected`.
         """
         phase = self.phase = []
-        wait_for(lambda: all(Counter(node for node, _ in phase[:])[node] > READERS for node in nodes), 60, "answers of every node")
+        wait_for(
+            lambda: all(Counter(node for node, _ in phase[:])[node] > READERS for node in nodes),
+            60,
+            "answers of every node",
+        )
         assert {result for _, result in phase[:]} == {expected}
 
 
@@ -126,7 +138,10 @@ def test_key_changes_apply_under_load_and_across_a_leader_failure(cluster, name,
             readers.get("value", others)
             disable_enable_and_rotate(others)
             # This value is encrypted under key material that was created while the node was down.
-            assert leader.start(same_port=True).client().get_secret_value(SecretId=written["SecretId"])["SecretString"] == value
+            assert (
+                leader.start(same_port=True).client().get_secret_value(SecretId=written["SecretId"])["SecretString"]
+                == value
+            )
             readers.get("value", cluster.nodes)
             delete_now(others[0], key)
             readers.get("DecryptionFailure", cluster.nodes)

@@ -1,4 +1,5 @@
 """Secrets under KMS keys (behaviour section 5, kms-api.md section 10)."""
+
 from __future__ import annotations
 
 import base64
@@ -29,7 +30,10 @@ DEFAULT = "DefaultEncryptionKey"
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("keys"), options=(*AUDITED, *SHORT, "--snapshot-directory", str(tmp_path_factory.mktemp("snapshots"))))
+    node = Node(
+        tmp_path_factory.mktemp("keys"),
+        options=(*AUDITED, *SHORT, "--snapshot-directory", str(tmp_path_factory.mktemp("snapshots"))),
+    )
     try:
         node.init()
         yield node.start()
@@ -54,7 +58,11 @@ def secret(sm, name, value, key):
 
 def keys_of(sm, name):
     """Returns the KMS keys of all versions, oldest version first."""
-    return [key for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"] for key in version["KmsKeyIds"]]
+    return [
+        key
+        for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
+        for key in version["KmsKeyIds"]
+    ]
 
 
 def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, value):
@@ -63,16 +71,25 @@ def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, v
     for number, given in enumerate([key, key.split("/")[1], alias, key.split("key/")[0] + alias]):
         one = sm.create_secret(Name=f"{name}/{number}", SecretString=value, KmsKeyId=given)["Name"]
         kms.disable_key(KeyId=key)
-        with refusal("DecryptionFailure", containing=[f"can't decrypt the secret value: {key} is disabled. (Service: AWSKMS;", "DisabledException"]):
+        with refusal(
+            "DecryptionFailure",
+            containing=[f"can't decrypt the secret value: {key} is disabled. (Service: AWSKMS;", "DisabledException"],
+        ):
             sm.get_secret_value(SecretId=one)
-        assert {outcome(call, SecretId=one, SecretString="x") for call in (sm.put_secret_value, sm.update_secret)} == {"EncryptionFailure"}
+        assert {outcome(call, SecretId=one, SecretString="x") for call in (sm.put_secret_value, sm.update_secret)} == {
+            "EncryptionFailure"
+        }
         assert sm.batch_get_secret_value(SecretIdList=[one])["Errors"][0]["ErrorCode"] == "DecryptionFailure"
         ssm = node.client(service="ssm")
         parameter = {"Name": f"/aws/reference/secretsmanager/{one}", "WithDecryption": True}
         assert outcome(ssm.get_parameter, **parameter) == "DecryptionFailure"
         assert (sm.describe_secret(SecretId=one)["KmsKeyId"], keys_of(sm, one)) == (given, [key])
         kms.enable_key(KeyId=key)
-        assert sm.get_secret_value(SecretId=one)["SecretString"] == ssm.get_parameter(**parameter)["Parameter"]["Value"] == value
+        assert (
+            sm.get_secret_value(SecretId=one)["SecretString"]
+            == ssm.get_parameter(**parameter)["Parameter"]["Value"]
+            == value
+        )
 
 
 def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, name):
@@ -84,13 +101,23 @@ def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, nam
     foreign = other.kms.create_key()["KeyMetadata"]["Arn"]
     ssm_key = kms.describe_key(KeyId="alias/aws/ssm")["KeyMetadata"]
     for given, code, words in [
-        *((given, "InvalidParameterException", "invalid KMS key") for given in ("alias/aws/ssm", ssm_key["KeyId"], ssm_key["Arn"])),
-        ("alias/none", "InvalidParameterException", f"invalid KMS key: Alias arn:aws:kms:{REGION}:{ACCOUNT}:alias/none is not found. (Service"),
+        *(
+            (given, "InvalidParameterException", "invalid KMS key")
+            for given in ("alias/aws/ssm", ssm_key["KeyId"], ssm_key["Arn"])
+        ),
+        (
+            "alias/none",
+            "InvalidParameterException",
+            f"invalid KMS key: Alias arn:aws:kms:{REGION}:{ACCOUNT}:alias/none is not found. (Service",
+        ),
         (key.replace(REGION, "eu-north-1"), "InvalidParameterException", "Invalid arn eu-north-1"),
         (foreign.split("/")[1], "InvalidParameterException", "does not exist"),
         (disabled, "InvalidParameterException", "The operation failed because the specified KMS key is disabled."),
         (pending, "PreconditionNotMetException", "is pending deletion"),
-        *((foreign.split("key/")[0] + end, *NOT_ALLOWED) for end in (foreign.split(":")[-1], "alias/none", "alias/aws/secretsmanager")),
+        *(
+            (foreign.split("key/")[0] + end, *NOT_ALLOWED)
+            for end in (foreign.split(":")[-1], "alias/none", "alias/aws/secretsmanager")
+        ),
     ]:
         with refusal(code, containing=[words]):
             sm.create_secret(Name=f"{name}/new", KmsKeyId=given)
@@ -109,7 +136,10 @@ def test_caller_needs_key_permissions_via_secrets_manager(node, sm, name, value)
     assert ann.sm.get_secret_value(SecretId=name)["SecretString"] == value
     with refusal(*NOT_ALLOWED):
         ann.sm.put_secret_value(SecretId=name, SecretString="x")
-    assert outcome(ann.kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext={"SecretARN": arn}) == "AccessDeniedException"
+    assert (
+        outcome(ann.kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext={"SecretARN": arn})
+        == "AccessDeniedException"
+    )
     # Changing the key does not expose a value that the caller may not decrypt.
     ann.sm.update_secret(SecretId=other, KmsKeyId="")
     with refusal(*NOT_ALLOWED):
@@ -124,12 +154,21 @@ def test_changing_the_key_reencrypts_versions_with_aws_labels(node, sm, kms, key
     sm.update_secret(SecretId=name, KmsKeyId=second)
     assert keys_of(sm, name) == [key, second, second, second, key]
     kms.disable_key(KeyId=key)
-    assert {sm.get_secret_value(SecretId=name, VersionStage=f"AWS{end}")["SecretString"] for end in ("CURRENT", "PREVIOUS", "PENDING")} == {large}
+    assert {
+        sm.get_secret_value(SecretId=name, VersionStage=f"AWS{end}")["SecretString"]
+        for end in ("CURRENT", "PREVIOUS", "PENDING")
+    } == {large}
     assert outcome(sm.get_secret_value, SecretId=name, VersionId=secret["VersionId"]) == "DecryptionFailure"
     # Without kms:Encrypt, the versions keep their old keys.
-    user(node, "secretsmanager:*", "kms:Decrypt", "kms:GenerateDataKey").sm.update_secret(SecretId=name, KmsKeyId=make_key(node))
+    user(node, "secretsmanager:*", "kms:Decrypt", "kms:GenerateDataKey").sm.update_secret(
+        SecretId=name, KmsKeyId=make_key(node)
+    )
     assert keys_of(sm, name) == [key, second, second, second, key]
-    sm.update_secret(SecretId=name, KmsKeyId=kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"], SecretString=large)
+    sm.update_secret(
+        SecretId=name,
+        KmsKeyId=kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"],
+        SecretString=large,
+    )
     kms.disable_key(KeyId=second)
     assert keys_of(sm, name) == [key, DEFAULT, DEFAULT, DEFAULT, key, DEFAULT]
     assert sm.get_secret_value(SecretId=name, VersionStage="AWSPREVIOUS")["SecretString"] == large
@@ -160,7 +199,9 @@ def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret,
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*"), denial))
     for who in (ann, other):
         for given in (barred, barred.split("/")[1], alias, arn_prefix + alias, "", default):
-            assert outcome(who.sm.update_secret, SecretId=secret["ARN"], KmsKeyId=given) == "AccessDeniedException", given
+            assert outcome(who.sm.update_secret, SecretId=secret["ARN"], KmsKeyId=given) == "AccessDeniedException", (
+                given
+            )
         who.sm.update_secret(SecretId=secret["ARN"], KmsKeyId=free)
 
 
@@ -183,7 +224,11 @@ def test_retry_under_another_key_cannot_confirm_a_guessed_value(sm, kms, key, se
     kms.rotate_key_on_demand(KeyId=key)
     assert outcomes(SecretString=value, KmsKeyId=key) == {"ok"}
     kms.disable_key(KeyId=key)
-    assert outcomes(SecretString=value, KmsKeyId="") == outcomes(SecretString="wrong", KmsKeyId="") == {"ResourceExistsException"}
+    assert (
+        outcomes(SecretString=value, KmsKeyId="")
+        == outcomes(SecretString="wrong", KmsKeyId="")
+        == {"ResourceExistsException"}
+    )
 
 
 def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, name):
@@ -193,20 +238,29 @@ def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, 
 
     def writes(*statements):
         kms.put_key_policy(KeyId=key, Policy=key_policy(*statements))
-        return [outcome(who.sm.put_secret_value, SecretId=one, SecretString="x") == "ok" for who, one in [(ann, name), (ann, other), (bob, name)]]
+        return [
+            outcome(who.sm.put_secret_value, SecretId=one, SecretString="x") == "ok"
+            for who, one in [(ann, name), (ann, other), (bob, name)]
+        ]
 
     assert writes(let(ann.arn, "kms:*")) == [True, True, False]
     assert writes() == [False, False, False]
-    assert writes(let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:EncryptionContext:SecretARN": secret["ARN"]}})) == [True, False, False]
+    assert writes(
+        let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:EncryptionContext:SecretARN": secret["ARN"]}})
+    ) == [True, False, False]
     constraints = {"EncryptionContextSubset": {"SecretARN": secret["ARN"]}}
-    kms.create_grant(KeyId=key, GranteePrincipal=ann.arn, Operations=["Decrypt", "GenerateDataKey"], Constraints=constraints)
+    kms.create_grant(
+        KeyId=key, GranteePrincipal=ann.arn, Operations=["Decrypt", "GenerateDataKey"], Constraints=constraints
+    )
     assert writes() == [True, False, False]
 
 
 def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value):
     key_owner = neighbour(node)
     home = neighbour(node)
-    key = key_owner.kms.create_key(Policy=policy(let(key_owner.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"]["Arn"]
+    key = key_owner.kms.create_key(Policy=policy(let(key_owner.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"][
+        "Arn"
+    ]
     old = sm.create_secret(Name=name, SecretString=value)
     arn = old["ARN"]
     ann = user(node, "secretsmanager:*", "kms:*", of=home)
@@ -219,7 +273,11 @@ def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value
         ann.sm.get_secret_value(SecretId=arn)
     key_owner.kms.create_grant(KeyId=key, GranteePrincipal=home.arn, Operations=["Decrypt", "GenerateDataKey"])
     ann.sm.put_secret_value(SecretId=arn, SecretString=value)
-    assert ann.sm.get_secret_value(SecretId=arn)["SecretString"] == sm.get_secret_value(SecretId=name)["SecretString"] == value
+    assert (
+        ann.sm.get_secret_value(SecretId=arn)["SecretString"]
+        == sm.get_secret_value(SecretId=name)["SecretString"]
+        == value
+    )
     with refusal(*NOT_ALLOWED):
         bob.sm.get_secret_value(SecretId=arn)
     with refusal("InvalidRequestException", containing=["default KMS service key"]):
@@ -227,11 +285,19 @@ def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value
     # The key's account sees its use in the audit trail.
     trail = as_somebody(node, key_owner.credentials, "cloudtrail")
     events = trail.lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}])["Events"]
-    assert {event["EventName"] for event in events} == {"CreateKey", "UpdateSecret", "CreateGrant", "PutSecretValue", "GetSecretValue"}
+    assert {event["EventName"] for event in events} == {
+        "CreateKey",
+        "UpdateSecret",
+        "CreateGrant",
+        "PutSecretValue",
+        "GetSecretValue",
+    }
 
 
 def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, key, secret, name, value):
-    function = command(node, "function", "create", new_name("f"), "--kind", "generated", "--secret", name).stdout.strip()
+    function = command(
+        node, "function", "create", new_name("f"), "--kind", "generated", "--secret", name
+    ).stdout.strip()
     role = node.client(service="lambda").get_function_configuration(FunctionName=function)["Role"]
     new = new_value()
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
@@ -242,7 +308,10 @@ def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, ke
     kms.create_grant(KeyId=key, GranteePrincipal=role, Operations=["Encrypt"])
     sm.rotate_secret(SecretId=name, RotateImmediately=False, RotationRules={"AutomaticallyAfterDays": 30})
     test = Turn(node, function)
-    assert test.client().get_secret_value(SecretId=name, VersionStage="AWSPENDING")["SecretString"] == new and keys_of(sm, name) == [key] * 3
+    assert (
+        test.client().get_secret_value(SecretId=name, VersionStage="AWSPENDING")["SecretString"] == new
+        and keys_of(sm, name) == [key] * 3
+    )
     assert outcome(test.client(service="kms").encrypt, KeyId=key, Plaintext=b"x") == "AccessDeniedException"
     test.end(error=f"cannot use '{new}'")
     assert "cannot use '***'" in command(node, "rotation", "show", name).stdout
@@ -257,7 +326,10 @@ def test_explain_reports_missing_key_access(node, kms, key, secret, name):
     answer = explain(node, ann.arn, READ, name)
     assert answer["decision"] == "implicit_deny" and f"kms:Decrypt on the secret's key, {key}" in answer["reason"]
     grant = kms.create_grant(KeyId=key, GranteePrincipal=ann.arn, Operations=["Decrypt"])["GrantId"]
-    assert explain(node, ann.arn, READ, name)["decision"] == "allowed" and grant in explain(node, ann.arn, "kms:Decrypt", key)["reason"]
+    assert (
+        explain(node, ann.arn, READ, name)["decision"] == "allowed"
+        and grant in explain(node, ann.arn, "kms:Decrypt", key)["reason"]
+    )
     kms.disable_key(KeyId=key)
     assert f"{key} is disabled" in explain(node, ann.arn, READ, name)["reason"]
 
@@ -273,7 +345,9 @@ def test_audit_records_have_the_encryption_context_but_no_plaintext(node, sm, km
     [record] = records(node, "--action", "Decrypt")
     assert record["requestParameters"] == {"encryptionContext": {"App": "shop"}} and record["readOnly"]
     assert record["resources"] == [{"ARN": key, "accountId": ACCOUNT, "type": "AWS::KMS::Key"}]
-    assert_not_stored(node, value, *(base64.b64encode(text).decode() for text in (value.encode(), encrypted["CiphertextBlob"])))
+    assert_not_stored(
+        node, value, *(base64.b64encode(text).decode() for text in (value.encode(), encrypted["CiphertextBlob"]))
+    )
     sm.get_secret_value(SecretId=name)
     [use] = told(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in use["readings"]] == [1]
@@ -293,7 +367,10 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
     before = save(tmp_path / "before")
     assert restore(node, name, before, "--as", f"{name}/a").returncode == 0
     # The current version is written first.
-    assert keys_of(sm, f"{name}/a") == [second, key, second] and sm.describe_secret(SecretId=f"{name}/a")["KmsKeyId"] == second
+    assert (
+        keys_of(sm, f"{name}/a") == [second, key, second]
+        and sm.describe_secret(SecretId=f"{name}/a")["KmsKeyId"] == second
+    )
     assert sm.get_secret_value(SecretId=f"{name}/a", VersionId=secret["VersionId"])["SecretString"] == value
 
     delete_now(node, key)
@@ -303,14 +380,21 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
     for file in (before, save(tmp_path / "after")):
         copy = new_name()
         assert "the KMS key of its current version is deleted" in sentence(restore(node, lost, file, "--as", copy))
-        assert "Left out 1 more" in restore(node, name, file, "--as", copy).stdout and keys_of(sm, copy) == [second, second]
+        assert "Left out 1 more" in restore(node, name, file, "--as", copy).stdout and keys_of(sm, copy) == [
+            second,
+            second,
+        ]
     schedule(node, "--every", "1d")
     assert json.loads(wait_for(lambda: drill(node).stdout, 60, "a drill", every=0.5))["values"] >= 6
 
 
 def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
     contents = unpack(FIXTURES / "0.5.0.tar.xz", tmp_path)["contents"]
-    name = next(name for name, it in contents.items() if "KmsKeyId" in it["description"] and "DeletedDate" not in it["description"])
+    name = next(
+        name
+        for name, it in contents.items()
+        if "KmsKeyId" in it["description"] and "DeletedDate" not in it["description"]
+    )
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
     try:
@@ -325,6 +409,8 @@ def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
         sm.put_secret_value(SecretId=name, SecretString=value)
         assert other.sm.get_secret_value(SecretId=arn)["SecretString"] == value and key not in keys_of(sm, name)
         sm.update_secret(SecretId=name, KmsKeyId="alias/mine")
-        assert keys_of(sm, name)[-1] == key and outcome(other.sm.get_secret_value, SecretId=arn) == "AccessDeniedException"
+        assert (
+            keys_of(sm, name)[-1] == key and outcome(other.sm.get_secret_value, SecretId=arn) == "AccessDeniedException"
+        )
     finally:
         node.end()

@@ -1,6 +1,7 @@
 """Runs the commands of docs/run/containers.md as written, on a real Kubernetes, with an image of the executable under
 test.
 """
+
 from __future__ import annotations
 
 import json
@@ -33,7 +34,7 @@ print(client.get_secret_value(SecretId="my/first")["SecretString"])
 
 def commands(after: str) -> str:
     """Returns the first command block that follows the text `after` in the manual."""
-    return textwrap.dedent(re.search(r"(?:^    .*\n)+", PAGE[PAGE.index(after):], flags=re.M)[0])
+    return textwrap.dedent(re.search(r"(?:^    .*\n)+", PAGE[PAGE.index(after) :], flags=re.M)[0])
 
 
 class Installation:
@@ -50,14 +51,21 @@ class Installation:
         key = json.loads(self.shell(f"{make_key.replace('ACCOUNT', account)} --format json"))
         self.key = {f"AWS_{name.upper()}": key[name] for name in ("access_key_id", "secret_access_key")}
         # Do what a reader of the manual does: paste the key, and continue only once the forwarded port is open.
-        wait = "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null && kill -0 $!; do kill -0 $!; sleep 0.2; done"
+        wait = (
+            "trap 'kill $!' EXIT; until (: </dev/tcp/127.0.0.1/8443) 2>/dev/null && kill "
+            "-0 $!; do kill -0 $!; sleep 0.2; done"
+        )
         self.shell("\n".join([forward, wait, *(line for line in client if "=..." not in line)]))
 
     def shell(self, script: str) -> str:
         try:
             return self.kubernetes.shell(script, self.folder, **self.key)
         except AssertionError:
-            print(self.kubernetes.shell("kubectl get pods,events || true; kubectl logs job/conclave-first-node --all-containers || true"))
+            print(
+                self.kubernetes.shell(
+                    "kubectl get pods,events || true; kubectl logs job/conclave-first-node --all-containers || true"
+                )
+            )
             raise
 
     def read(self, url: str) -> str:
@@ -77,7 +85,13 @@ class Installation:
 def installation(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installation]:
     folder = tmp_path_factory.mktemp("kubernetes")
     with running() as kubernetes:
-        run("env", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", REPOSITORY / "Deploy/build", folder / "dist")
+        run(
+            "env",
+            "DPKG_DEB_COMPRESSOR_TYPE=none",
+            f"CONCLAVE_BINARY={executable()}",
+            REPOSITORY / "Deploy/build",
+            folder / "dist",
+        )
         kubernetes.load_image(*folder.glob("dist/conclave-[0-9]*-image-*.tar"))
         kubernetes.add_volumes(4)
         installed = Installation(kubernetes, shutil.copytree(REPOSITORY / "Deploy/kubernetes", folder / "manifests"))
@@ -87,12 +101,18 @@ def installation(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installat
 
 def test_documented_steps_create_a_service_and_leave_no_job(installation: Installation) -> None:
     assert installation.read("https://conclave.conclave.svc:8443") == "something to hide"
-    assert [pod["metadata"]["name"] for pod in installation.kubernetes.get("pods")["items"]] == ["conclave-0", "conclave-1", "conclave-2"]
+    assert [pod["metadata"]["name"] for pod in installation.kubernetes.get("pods")["items"]] == [
+        "conclave-0",
+        "conclave-1",
+        "conclave-2",
+    ]
 
 
 def test_first_pod_rejoins_after_losing_its_volume_using_fetched_keys(installation: Installation) -> None:
     installation.shell(commands("**Kubernetes signs with new keys**"))
-    assert json.loads(installation.shell("kubectl exec conclave-1 -- conclave cluster pods --format json"))["keys_fetched"]
+    assert json.loads(installation.shell("kubectl exec conclave-1 -- conclave cluster pods --format json"))[
+        "keys_fetched"
+    ]
     before = installation.voters()
     installation.shell(commands("**A volume is lost**"))
     wait_for(lambda: installation.voters() - before, SECONDS, "a new node to vote", every=1)
@@ -122,7 +142,10 @@ def test_mounted_ca_bundle_is_trusted_and_the_egress_policy_applies(installation
     """
     folder = installation.folder
     call = "kubectl exec conclave-0 -- conclave rotation show a --endpoint-url https://conclave:8443 --region us-east-1"
-    call += " --role-arn arn:aws:iam::123456789012:role/none --web-identity-token-file /run/conclave/identity/token 2>&1 || true"
+    call += (
+        " --role-arn arn:aws:iam::123456789012:role/none --web-identity-token-file "
+        "/run/conclave/identity/token 2>&1 || true"
+    )
     assert "certificate" in installation.shell(call)
 
     shutil.copy(folder / "ca.pem", folder / "company.pem")

@@ -1,4 +1,5 @@
 """The parts of Lambda's API that rotation needs (lambda-api.md 2 and 3). The tests act as the runner."""
+
 from __future__ import annotations
 
 import base64
@@ -26,28 +27,43 @@ def functions(node):
 
 @pytest.fixture
 def members(node):
-    return {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "python3.12", "Handler": "a.b", "Code": {"ZipFile": CODE}}
+    return {
+        "FunctionName": new_name("f"),
+        "Role": make_role(node),
+        "Runtime": "python3.12",
+        "Handler": "a.b",
+        "Code": {"ZipFile": CODE},
+    }
 
 
 def test_function_lifecycle(functions, members):
     made = functions.create_function(**members, Tags={"a": "1", "b c": "2"}, Environment={"Variables": {"AA": "1"}})
     name = members["FunctionName"]
     arn = made["FunctionArn"]
-    assert (made["ResponseMetadata"]["HTTPStatusCode"], made["Timeout"], made["MemorySize"], made["CodeSize"]) == (201, 3, 128, len(CODE))
+    assert (made["ResponseMetadata"]["HTTPStatusCode"], made["Timeout"], made["MemorySize"], made["CodeSize"]) == (
+        201,
+        3,
+        128,
+        len(CODE),
+    )
     assert base64.b64decode(made["CodeSha256"]) == hashlib.sha256(CODE).digest()
     for spelling in (name, arn, arn + ":$LATEST", arn.split(":", 4)[4]):
         functions.get_waiter("function_active_v2").wait(FunctionName=spelling)
     with refusal("ResourceConflictException", f"Function already exist: {name}", status=409):
         functions.create_function(**members)
 
-    changed = functions.update_function_configuration(FunctionName=name, Timeout=9, Environment={"Variables": {}}, RevisionId=made["RevisionId"])
+    changed = functions.update_function_configuration(
+        FunctionName=name, Timeout=9, Environment={"Variables": {}}, RevisionId=made["RevisionId"]
+    )
     assert (changed["Timeout"], changed["Handler"], "Environment" in changed) == (9, "a.b", False)
     with refusal("PreconditionFailedException", status=412):
         functions.update_function_code(FunctionName=name, ZipFile=CODE, RevisionId=made["RevisionId"])
     functions.tag_resource(Resource=arn, Tags={"d": "3"})
     functions.untag_resource(Resource=arn, TagKeys=["a", "b c"])
     assert functions.list_tags(Resource=arn)["Tags"] == functions.get_function(FunctionName=name)["Tags"] == {"d": "3"}
-    assert [one["FunctionArn"] for one in functions.list_versions_by_function(FunctionName=name)["Versions"]] == [arn + ":$LATEST"]
+    assert [one["FunctionArn"] for one in functions.list_versions_by_function(FunctionName=name)["Versions"]] == [
+        arn + ":$LATEST"
+    ]
 
     functions.delete_function(FunctionName=name)
     with refusal("ResourceNotFoundException", f"Function not found: {arn}", status=404):
@@ -59,7 +75,9 @@ def test_list_functions_is_paginated(own_node):
     arns = sorted(register(own_node, Role=role) for _ in range(53))
     pages = own_node.client(service="lambda").get_paginator("list_functions").paginate()
     assert [[one["FunctionArn"] for one in page["Functions"]] for page in pages] == [arns[:50], arns[50:]]
-    assert [one["arn"] for one in json.loads(command(own_node, "function", "list", "--format", "json").stdout)["functions"]] == arns
+    assert [
+        one["arn"] for one in json.loads(command(own_node, "function", "list", "--format", "json").stdout)["functions"]
+    ] == arns
 
 
 def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
@@ -68,7 +86,12 @@ def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
     configuration = functions.get_function_configuration(FunctionName=register(own_node, "bootstrap", code=code))
     wanted = {"FunctionName": configuration["FunctionName"], "CodeSha256": configuration["CodeSha256"]}
     count = call(own_node, "GetFunctionCode", Part=0, **wanted)["PartCount"]
-    assert b"".join(base64.b64decode(call(own_node, "GetFunctionCode", Part=part, **wanted)["Content"]) for part in range(count)) == code
+    assert (
+        b"".join(
+            base64.b64decode(call(own_node, "GetFunctionCode", Part=part, **wanted)["Content"]) for part in range(count)
+        )
+        == code
+    )
     functions.update_function_code(FunctionName=configuration["FunctionName"], ZipFile=CODE)
     assert_refused(ask(own_node, "GetFunctionCode", Part=0, **wanted), "ResourceNotFoundException")
 
@@ -76,13 +99,21 @@ def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
 @pytest.mark.parametrize(
     "wrong, code, words",
     [
-        ({"Role": "arn:aws:iam::123456789012:role/none"}, "InvalidParameterValueException", "cannot be assumed by Lambda"),
+        (
+            {"Role": "arn:aws:iam::123456789012:role/none"},
+            "InvalidParameterValueException",
+            "cannot be assumed by Lambda",
+        ),
         ({"Code": {"ZipFile": b"PK"}}, "InvalidParameterValueException", "Could not unzip"),
         ({"Code": {"ZipFile": zipped({})}}, "InvalidParameterValueException", "non-empty zip"),
         ({"Code": {"S3Bucket": "b", "S3Key": "k"}}, "InvalidParameterValueException", "ZipFile"),
         ({"Runtime": "cobol"}, "InvalidParameterValueException", "enum value set"),
         ({"Handler": "conclave.oracle"}, "InvalidParameterValueException", "conclave.generated"),
-        ({"Environment": {"Variables": {"AWS_REGION": "x"}}}, "InvalidParameterValueException", "used in this request: AWS_REGION"),
+        (
+            {"Environment": {"Variables": {"AWS_REGION": "x"}}},
+            "InvalidParameterValueException",
+            "used in this request: AWS_REGION",
+        ),
         ({"Environment": {"Variables": {"AA": "x" * 4096}}}, "InvalidParameterValueException", "4KB"),
         ({"Environment": {"Variables": {"A=B": "x"}}}, "ValidationException", "environment.variables"),
         ({"Publish": True}, "InvalidParameterValueException", "one version"),
@@ -101,20 +132,35 @@ def test_invalid_function_is_not_stored(functions, members, wrong, code, words):
 
 def test_add_and_remove_permissions(node, functions, members):
     arn = functions.create_function(**members)["FunctionArn"]
-    grant = {"FunctionName": arn, "Action": "lambda:InvokeFunction", "Principal": "secretsmanager.amazonaws.com", "SourceAccount": node.account}
+    grant = {
+        "FunctionName": arn,
+        "Action": "lambda:InvokeFunction",
+        "Principal": "secretsmanager.amazonaws.com",
+        "SourceAccount": node.account,
+    }
     with refusal("ResourceNotFoundException", status=404):
         functions.get_policy(FunctionName=arn)
     with ThreadPoolExecutor(5) as pool:
-        added = list(pool.map(lambda id: json.loads(functions.add_permission(StatementId=id, **grant)["Statement"]), "abcde"))
+        added = list(
+            pool.map(lambda id: json.loads(functions.add_permission(StatementId=id, **grant)["Statement"]), "abcde")
+        )
     assert added[0] == {
-        "Sid": "a", "Effect": "Allow", "Principal": {"Service": grant["Principal"]}, "Action": grant["Action"], "Resource": arn,
-        "Condition": {"StringEquals": {"AWS:SourceAccount": node.account}}}
+        "Sid": "a",
+        "Effect": "Allow",
+        "Principal": {"Service": grant["Principal"]},
+        "Action": grant["Action"],
+        "Resource": arn,
+        "Condition": {"StringEquals": {"AWS:SourceAccount": node.account}},
+    }
     with refusal("ResourceConflictException", status=409):
         functions.add_permission(StatementId="a", **grant)
     with refusal("InvalidParameterValueException", containing=["principal was invalid"]):
         functions.add_permission(StatementId="x", **{**grant, "Principal": "somebody"})
     functions.remove_permission(FunctionName=arn, StatementId="a")
-    assert sorted(json.loads(functions.get_policy(FunctionName=arn)["Policy"])["Statement"], key=lambda one: one["Sid"]) == added[1:]
+    assert (
+        sorted(json.loads(functions.get_policy(FunctionName=arn)["Policy"])["Statement"], key=lambda one: one["Sid"])
+        == added[1:]
+    )
 
 
 def test_role_needs_pass_role_and_must_trust_lambda(node, functions, members):
@@ -122,7 +168,9 @@ def test_role_needs_pass_role_and_must_trust_lambda(node, functions, members):
         user_clients(node, "lambda:*")("lambda").create_function(**members)
     user_clients(node, "lambda:CreateFunction", "iam:PassRole")("lambda").create_function(**members)
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": node.account}})
-    other = node.client(service="iam").create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    other = node.client(service="iam").create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"][
+        "Arn"
+    ]
     with refusal("InvalidParameterValueException", containing=["cannot be assumed"]):
         functions.update_function_configuration(FunctionName=members["FunctionName"], Role=other)
 
@@ -132,7 +180,12 @@ def test_function_policy_allows_a_user_to_invoke(node, functions):
     user = user_clients(node, "sts:GetCallerIdentity")
     with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"], status=403):
         user("lambda").invoke(FunctionName=arn, InvocationType="DryRun")
-    functions.add_permission(FunctionName=arn, StatementId="u", Action="lambda:InvokeFunction", Principal=user("sts").get_caller_identity()["Arn"])
+    functions.add_permission(
+        FunctionName=arn,
+        StatementId="u",
+        Action="lambda:InvokeFunction",
+        Principal=user("sts").get_caller_identity()["Arn"],
+    )
     assert user("lambda").invoke(FunctionName=arn, InvocationType="DryRun")["StatusCode"] == 204
 
 
@@ -144,7 +197,11 @@ def test_invoke_returns_the_runners_result(node, functions, fails):
         turn = Turn(node, arn)
         call(node, "CompleteInvocation", Id=turn.invocation["Id"], IsError=fails, Payload='{"a": 1}', Log="line\n")
         answer = invocation.result()
-    assert (turn.event, answer["Payload"].read(), base64.b64decode(answer["LogResult"])) == (["ü"], b'{"a": 1}', b"line\n")
+    assert (turn.event, answer["Payload"].read(), base64.b64decode(answer["LogResult"])) == (
+        ["ü"],
+        b'{"a": 1}',
+        b"line\n",
+    )
     assert answer.get("FunctionError") == ("Unhandled" if fails else None)
 
 

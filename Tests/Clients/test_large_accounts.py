@@ -1,6 +1,7 @@
 """A change costs the same in a large account as in a small one, and parallel changes take about one Raft log entry
 each.
 """
+
 from __future__ import annotations
 
 import itertools
@@ -29,7 +30,8 @@ ALLOW = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"
 
 
 def cpu_seconds(node):
-    """Returns the CPU time of all the node's threads, from the process clock that clock_getcpuclockid(3) would return.
+    """Returns the CPU time of all the node's threads, from the process clock that clock_getcpuclockid(3)
+    would return.
     """
     return time.clock_gettime(~node.pid << 3 | 2)
 
@@ -45,12 +47,19 @@ class Account:
     def __init__(self, node, size):
         self.size = size
         self.root = neighbour(node)
-        self.iam, self.kms, self.functions = (as_somebody(node, self.root.credentials, service) for service in ("iam", "kms", "lambda"))
-        users = in_parallel(lambda number: self.iam.create_user(UserName=f"u{number}")["User"]["Arn"], range(200 * size))
+        self.iam, self.kms, self.functions = (
+            as_somebody(node, self.root.credentials, service) for service in ("iam", "kms", "lambda")
+        )
+        users = in_parallel(
+            lambda number: self.iam.create_user(UserName=f"u{number}")["User"]["Arn"], range(200 * size)
+        )
         keys = [self.new_key() for _ in range(3 * size)]
-        in_parallel(lambda number: self.kms.create_alias(AliasName=f"alias/{number}", TargetKeyId=keys[number // 50]), range(150 * size))
+        in_parallel(
+            lambda number: self.kms.create_alias(AliasName=f"alias/{number}", TargetKeyId=keys[number // 50]),
+            range(150 * size),
+        )
         self.granted, self.other, self.grantee = self.new_key(), self.new_key(), user(node, of=self.root)
-        in_parallel(self.grant, [*users[:90 * size], self.grantee.arn])
+        in_parallel(self.grant, [*users[: 90 * size], self.grantee.arn])
 
     def new_key(self):
         return self.kms.create_key()["KeyMetadata"]["Arn"]
@@ -76,6 +85,7 @@ def accounts(quiet_node):
 
 def assert_same_cost(node, accounts, work):
     """Measures the two accounts alternately, so that other load on the machine slows both equally."""
+
     def cost(account):
         before = cpu_seconds(node)
         work(account)
@@ -115,7 +125,16 @@ def encrypt_by_grant_after_a_change(account):
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    "work", [create_and_delete_user, create_and_delete_alias, create_and_revoke_grant, list_aliases, list_grants, encrypt_by_grant_after_a_change])
+    "work",
+    [
+        create_and_delete_user,
+        create_and_delete_alias,
+        create_and_revoke_grant,
+        list_aliases,
+        list_grants,
+        encrypt_by_grant_after_a_change,
+    ],
+)
 def test_cost_is_the_same_in_an_account_ten_times_as_large(quiet_node, accounts, work):
     assert_same_cost(quiet_node, accounts, work)
 
@@ -126,7 +145,9 @@ def test_role_policy_key_and_function_cost_is_independent_of_account_size(quiet_
         return account.iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(TRUST))["Role"]["Arn"]
 
     def new_function(account, name):
-        account.functions.create_function(FunctionName=name, Runtime="provided.al2023", Handler="conclave.generated", Code={}, Role=account.role)
+        account.functions.create_function(
+            FunctionName=name, Runtime="provided.al2023", Handler="conclave.generated", Code={}, Role=account.role
+        )
 
     for account in accounts:
         account.role = new_role(account, "functions")
@@ -161,7 +182,8 @@ def test_role_policy_key_and_function_cost_is_independent_of_account_size(quiet_
 def test_pagination_returns_each_alias_key_and_grant_once(accounts):
     account = accounts[0]
     for operation, member, name, members in (
-        ("list_aliases", "Aliases", "AliasName", {}), ("list_keys", "Keys", "KeyId", {}),
+        ("list_aliases", "Aliases", "AliasName", {}),
+        ("list_keys", "Keys", "KeyId", {}),
         ("list_grants", "Grants", "GrantId", {"KeyId": account.granted}),
     ):
         whole = [item[name] for item in getattr(account.kms, operation)(Limit=1000, **members)[member]]
@@ -172,7 +194,10 @@ def test_pagination_returns_each_alias_key_and_grant_once(accounts):
 
 def test_pagination_returns_each_policy_once_despite_an_aws_name_clash(quiet_node):
     iam = as_somebody(quiet_node, neighbour(quiet_node).credentials, "iam")
-    own = [iam.create_policy(PolicyName=name, PolicyDocument=ALLOW)["Policy"]["Arn"] for name in ("a", "AdministratorAccess", "b", "b-1", "z")]
+    own = [
+        iam.create_policy(PolicyName=name, PolicyDocument=ALLOW)["Policy"]["Arn"]
+        for name in ("a", "AdministratorAccess", "b", "b-1", "z")
+    ]
     for scope in ("All", "Local"):
         pages = iam.get_paginator("list_policies").paginate(Scope=scope, PaginationConfig={"PageSize": 1})
         listed = [item["Arn"] for page in pages for item in page["Policies"]]
@@ -235,7 +260,9 @@ def test_stream_of_iam_changes_delays_neither_revocation_nor_secret_writes(clust
             for node in (leader, follower) * 3:
                 node.client().put_secret_value(SecretId=name, SecretString=new_value())
         finally:
-            follower.client(service="iam").update_access_key(UserName=busy.arn.rsplit("/", 1)[1], AccessKeyId=key, Status="Inactive")
+            follower.client(service="iam").update_access_key(
+                UserName=busy.arn.rsplit("/", 1)[1], AccessKeyId=key, Status="Inactive"
+            )
         # Queued calls are authorized only when they run, so only responses already in flight can still be successes.
         answered = len(successes)
         assert {one.result() for one in streams} == {"InvalidClientTokenId"}

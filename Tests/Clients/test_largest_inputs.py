@@ -1,6 +1,7 @@
 """No call blocks an event loop or exhausts memory. Each operation gets its largest input on a node limited to 1 GiB,
 while another client reads.
 """
+
 from __future__ import annotations
 
 import json
@@ -30,25 +31,55 @@ CONCLAVE_INPUTS = {
     "ListRotations": lambda stock: {},
     "ListRunners": lambda stock: {},
     "DescribeRotationSchedule": lambda stock: {
-        "SecretId": stock.secret, "RotationRules": {"ScheduleExpression": "cron(0 0 ? FEB SUN#5 *".ljust(255) + ")", "Duration": "24h"}},
+        "SecretId": stock.secret,
+        "RotationRules": {"ScheduleExpression": "cron(0 0 ? FEB SUN#5 *".ljust(255) + ")", "Duration": "24h"},
+    },
     "SearchParameters": lambda stock: {"Text": text(1_024), "Prefix": text(1_024), "Folders": True, "MaxResults": 50},
-    "ListMissingRights": lambda stock: {"Questions": [{"Action": "secretsmanager:GetSecretValue", "Resource": stock.secret}] * 100},
-    "SearchSecrets": lambda stock: {"Text": text(512), "Prefix": text(512), "Folders": True, "Counts": True, "MaxResults": 100},
+    "ListMissingRights": lambda stock: {
+        "Questions": [{"Action": "secretsmanager:GetSecretValue", "Resource": stock.secret}] * 100
+    },
+    "SearchSecrets": lambda stock: {
+        "Text": text(512),
+        "Prefix": text(512),
+        "Folders": True,
+        "Counts": True,
+        "MaxResults": 100,
+    },
     "WatchSecrets": lambda stock: {
-        "SecretIds": [f"{number:0512}" for number in range(1_000)], "Prefixes": [f"{number:0512}" for number in range(100)], "WaitSeconds": 300,
-        "ParameterNames": [f"/{number:0300}" for number in range(1_000)], "ParameterPaths": [f"/{number:0900}" for number in range(100)]},
+        "SecretIds": [f"{number:0512}" for number in range(1_000)],
+        "Prefixes": [f"{number:0512}" for number in range(100)],
+        "WaitSeconds": 300,
+        "ParameterNames": [f"/{number:0300}" for number in range(1_000)],
+        "ParameterPaths": [f"/{number:0900}" for number in range(100)],
+    },
     **dict.fromkeys(("DescribeBackups", "DescribeCluster", "ListSeals"), lambda stock: {}),
-    **dict.fromkeys(("GetStatus", "GetClusterStatus", "GetAuditCost", "VerifyAuditTrail", "ListRegions", "ListSnapshots"), lambda stock: {}),
-    "SearchAuditRecords": lambda stock: {"secret": "*?" * 128, "principal": "*?" * 100, "action": "*" * 256, "limit": 2_000},
+    **dict.fromkeys(
+        ("GetStatus", "GetClusterStatus", "GetAuditCost", "VerifyAuditTrail", "ListRegions", "ListSnapshots"),
+        lambda stock: {},
+    ),
+    "SearchAuditRecords": lambda stock: {
+        "secret": "*?" * 128,
+        "principal": "*?" * 100,
+        "action": "*" * 256,
+        "limit": 2_000,
+    },
     **dict.fromkeys(("DescribeSignIn", "EndConsoleSession", "RenewConsoleSession"), lambda stock: {}),
     "EndSignInSessions": lambda stock: {"Subject": text(255)},
     "ListSignInSessions": lambda stock: {"person": "a" * 255},
     "ListSecretAccess": lambda stock: {"secret": stock.secret},
     "GetSecretUsage": lambda stock: {"secret": stock.secret, "days": 36_500},
     "ExplainAccess": lambda stock: {
-        "principal": "root", "action": "GetSecretValue", "resource": stock.secret, "context": {"aws:TagKeys": ["a"] * 3_500}},
+        "principal": "root",
+        "action": "GetSecretValue",
+        "resource": stock.secret,
+        "context": {"aws:TagKeys": ["a"] * 3_500},
+    },
     "ReceiveInvocations": lambda stock: {
-        "ReceiptId": new_token(), "Runner": text(64), "Functions": [text(64) for _ in range(1_000)], "MaxResults": 32},
+        "ReceiptId": new_token(),
+        "Runner": text(64),
+        "Functions": [text(64) for _ in range(1_000)],
+        "MaxResults": 32,
+    },
     "CompleteInvocation": lambda stock: {"Id": "a" * 64, "Payload": "a" * (192 << 10), "Log": text(200_000)},
     "GetFunctionCode": lambda stock: {"FunctionName": "a" * 64, "CodeSha256": text(64), "Part": 65_535},
 }
@@ -127,7 +158,9 @@ def test_every_operation_has_a_largest_input(operations):
 def test_largest_valid_input_stays_within_limits(meter, key, operations, service):
     faults = []
     for operation in modelled(operations, service):
-        cost = meter.cost(lambda name=operation: request(meter.node, key, service, name, Largest(meter.node, service, name).members))
+        cost = meter.cost(
+            lambda name=operation: request(meter.node, key, service, name, Largest(meter.node, service, name).members)
+        )
         faults += faults_of(operation, cost)
     assert not faults, "\n".join(faults)
 
@@ -138,12 +171,18 @@ def test_largest_input_of_conclave_operations_stays_within_limits(meter, key):
 
     def own(operation):
         body = json.dumps(CONCLAVE_INPUTS[operation](Largest(node, "conclave", operation))).encode()
-        return signer(node, key, "conclave").sign(None, body, host=node.host, signed=[("X-Amz-Target", f"Conclave.{operation}")])
+        return signer(node, key, "conclave").sign(
+            None, body, host=node.host, signed=[("X-Amz-Target", f"Conclave.{operation}")]
+        )
 
     for operation in CONCLAVE_INPUTS:
         faults += faults_of(operation, meter.cost(lambda name=operation: own(name)))
     form = b"Action=GetConsoleSession&Version=2011-06-15&DurationSeconds=3600&Unknown=".ljust(MIB, b"a")
-    cost = meter.cost(lambda: signer(node, key, "sts").sign(None, form, host=node.host, content_type="application/x-www-form-urlencoded"))
+    cost = meter.cost(
+        lambda: signer(node, key, "sts").sign(
+            None, form, host=node.host, content_type="application/x-www-form-urlencoded"
+        )
+    )
     faults += faults_of("GetConsoleSession", cost)
     assert not faults, "\n".join(faults)
 
@@ -159,7 +198,10 @@ def fill(shape, length):
             yield from ({name: value} for value in fill(member, length))
     elif shape.type_name == "list":
         yield from ([value] for value in fill(shape.member, length))
-        yield from ([*values] for values in zip(*(fill(shape.member, min(128, length // 900)) for _ in range(900 if length > 900 else 0))))
+        yield from (
+            [*values]
+            for values in zip(*(fill(shape.member, min(128, length // 900)) for _ in range(900 if length > 900 else 0)))
+        )
     elif shape.type_name == "map" and shape.value.type_name == "string":
         yield {text(length): "v"}
         yield {text(length // 2_000): "v" for _ in range(2_000 if length > 2_000 else 0)}
@@ -174,7 +216,9 @@ def test_one_oversized_member_stays_within_limits(meter, key, operations, servic
     seen = set()
     for operation in modelled(operations, service):
         shape = model(service).operation_model(operation).input_shape
-        names = [name for name, member in shape.members.items() if "location" not in member.serialization] if shape else []
+        names = (
+            [name for name, member in shape.members.items() if "location" not in member.serialization] if shape else []
+        )
         names = [name for name in names if (name, shape.members[name].name) not in seen]
         seen |= {(name, shape.members[name].name) for name in names}
         usual = Largest(meter.node, service, operation).required if names else {}

@@ -1,4 +1,5 @@
 """Resource limits: small inputs that are expensive to process, and unauthenticated callers that hold memory."""
+
 from __future__ import annotations
 
 import base64
@@ -50,7 +51,13 @@ def create_function(node, key, body):
 
 
 def function_members(node, **members):
-    return {"FunctionName": new_name("f"), "Role": make_role(node), "Runtime": "provided.al2023", "Handler": "run", **members}
+    return {
+        "FunctionName": new_name("f"),
+        "Role": make_role(node),
+        "Runtime": "provided.al2023",
+        "Handler": "run",
+        **members,
+    }
 
 
 def random_zip(byte_count):
@@ -62,7 +69,9 @@ def random_zip(byte_count):
 
 def simulation_request(actions, resources, length):
     return {
-        "PolicyInputList": [policy(ALLOW)], "ActionNames": [f"s3:Get{number}" for number in range(actions)], "MaxItems": 1_000,
+        "PolicyInputList": [policy(ALLOW)],
+        "ActionNames": [f"s3:Get{number}" for number in range(actions)],
+        "MaxItems": 1_000,
         "ResourceArns": [f"arn:aws:s3:::{number}".ljust(length, "a") for number in range(resources)],
     }
 
@@ -70,7 +79,9 @@ def simulation_request(actions, resources, length):
 @pytest.mark.parametrize("length", [35, 2_000])
 def test_simulation_page_size_is_bounded(meter, length):
     key = user(meter.node, "iam:SimulateCustomPolicy").credentials
-    answer = call_within_limits(meter, lambda: request(meter.node, key, "iam", "SimulateCustomPolicy", simulation_request(490, 490, length)))
+    answer = call_within_limits(
+        meter, lambda: request(meter.node, key, "iam", "SimulateCustomPolicy", simulation_request(490, 490, length))
+    )
     assert answer.status == 200 and b"<IsTruncated>true<" in answer.body and len(answer.body) < 8 * MIB
 
 
@@ -83,9 +94,13 @@ def test_simulation_pages_together_hold_all_results(meter):
 
 
 def test_simulation_error_names_the_size_limit_for_one_action(meter):
-    statements = [{**ALLOW, "Condition": {"StringEquals": {f"s3:{number}".ljust(200, "k"): "v"}}} for number in range(20)]
+    statements = [
+        {**ALLOW, "Condition": {"StringEquals": {f"s3:{number}".ljust(200, "k"): "v"}}} for number in range(20)
+    ]
     with refusal("InvalidInput", containing=["one action", "4194304 bytes"]):
-        meter.node.client(service="iam").simulate_custom_policy(**{**simulation_request(1, 900, 35), "PolicyInputList": [policy(*statements)]})
+        meter.node.client(service="iam").simulate_custom_policy(
+            **{**simulation_request(1, 900, 35), "PolicyInputList": [policy(*statements)]}
+        )
 
 
 # ---------------------------------------------------------------- functions
@@ -97,19 +112,31 @@ def test_zip_file_is_not_decoded_for_an_unauthorized_caller(meter):
     node = meter.node
     body = json.dumps({"Code": {"ZipFile": "!" * (66 * MIB)}, **function_members(node)}).encode()
     unauthorized_key = user(node).credentials
-    assert call_within_limits(meter, lambda: create_function(node, unauthorized_key, body)).code == "AccessDeniedException"
-    assert call_within_limits(meter, lambda: create_function(node, root_key(node), body)).code == "SerializationException"
+    assert (
+        call_within_limits(meter, lambda: create_function(node, unauthorized_key, body)).code == "AccessDeniedException"
+    )
+    assert (
+        call_within_limits(meter, lambda: create_function(node, root_key(node), body)).code == "SerializationException"
+    )
 
 
 @LONG
-@pytest.mark.parametrize("members", [
-    lambda: {"Tags": {text(10_000): "v" for _ in range(4_000)}},
-    lambda: {"Description": "a" * (66 * MIB)},
-    lambda: {"Code": {"ZipFile": base64.b64encode(random_zip(2 * MIB)).decode()}, "Description": "a" * MIB},
-], ids=["tags", "description", "beside a zip file"])
+@pytest.mark.parametrize(
+    "members",
+    [
+        lambda: {"Tags": {text(10_000): "v" for _ in range(4_000)}},
+        lambda: {"Description": "a" * (66 * MIB)},
+        lambda: {"Code": {"ZipFile": base64.b64encode(random_zip(2 * MIB)).decode()}, "Description": "a" * MIB},
+    ],
+    ids=["tags", "description", "beside a zip file"],
+)
 def test_only_the_zip_file_may_exceed_the_body_limit(meter, members):
     node = meter.node
-    call = create_function(node, user(node).credentials, json.dumps({"Code": {}, **function_members(node), **members()}, ensure_ascii=False).encode())
+    call = create_function(
+        node,
+        user(node).credentials,
+        json.dumps({"Code": {}, **function_members(node), **members()}, ensure_ascii=False).encode(),
+    )
     answer = call_within_limits(meter, lambda: call)
     assert (answer.status, answer.message) == (413, "The members other than ZipFile may have 1048576 bytes together.")
 
@@ -119,7 +146,10 @@ def test_large_zip_file_arrives_intact(meter, escapes):
     node = meter.node
     content = random_zip(2 * MIB + 1)
     members = function_members(node, Description='"ZipFile": "')
-    body = json.dumps({"Description": members.pop("Description"), "Other": {"ZipFile": "x"}, "Code": {"ZipFile": "@"}, **members}, indent=1)
+    body = json.dumps(
+        {"Description": members.pop("Description"), "Other": {"ZipFile": "x"}, "Code": {"ZipFile": "@"}, **members},
+        indent=1,
+    )
     body = body.replace("@", base64.b64encode(content).decode().translate(str.maketrans(escapes)))
     answer = node.send(create_function(node, root_key(node), body.encode()).render())
     assert (answer.status, answer.json.get("CodeSize")) == (201, len(content)), answer.message
@@ -128,7 +158,9 @@ def test_large_zip_file_arrives_intact(meter, escapes):
 
 def test_signature_covers_a_large_body(meter):
     node = meter.node
-    call = create_function(node, root_key(node), json.dumps(function_members(node, Code={"ZipFile": "AAAA" * MIB})).encode())
+    call = create_function(
+        node, root_key(node), json.dumps(function_members(node, Code={"ZipFile": "AAAA" * MIB})).encode()
+    )
     answer = node.send(replace(call, body=call.body.replace(b"AAAA", b"AAAB", 1)).render())
     assert (answer.status, answer.code) == (403, "InvalidSignatureException")
 
@@ -136,7 +168,8 @@ def test_signature_covers_a_large_body(meter):
 def test_other_lambda_operations_reject_a_large_body(meter):
     with refusal("RequestEntityTooLargeException", containing=["1048576 bytes"], status=413):
         meter.node.client(service="lambda", check_parameters=False).update_function_configuration(
-            FunctionName=register(meter.node), Description="a" * (2 * MIB))
+            FunctionName=register(meter.node), Description="a" * (2 * MIB)
+        )
 
 
 # ---------------------------------------------------------------- policy evaluation
@@ -155,11 +188,18 @@ def test_policy_evaluation_over_the_step_limit_denies(meter):
     node = meter.node
     name = new_name()
     node.client().create_secret(Name=name, SecretString="v")
-    node.client().put_resource_policy(SecretId=name, ResourcePolicy=policy(expensive_deny_statement("secretsmanager:UntagResource")))
+    node.client().put_resource_policy(
+        SecretId=name, ResourcePolicy=policy(expensive_deny_statement("secretsmanager:UntagResource"))
+    )
     key = user(node, "secretsmanager:*").credentials
 
     def untag(count):
-        return call_within_limits(meter, lambda: request(node, key, "secretsmanager", "UntagResource", {"SecretId": name, "TagKeys": tag_keys(count)}))
+        return call_within_limits(
+            meter,
+            lambda: request(
+                node, key, "secretsmanager", "UntagResource", {"SecretId": name, "TagKeys": tag_keys(count)}
+            ),
+        )
 
     denied = untag(500)
     assert denied.code == "AccessDeniedException" and "more than 250000 steps" in denied.message
@@ -172,7 +212,10 @@ def test_kms_grant_does_not_override_a_step_limit_denial(meter):
     node = meter.node
     grantee = user(node)
     names = [f"*{'a' * 20}b{number}*" for number in range(300)]
-    key = make_key(node, {**let("*", "kms:Encrypt"), "Effect": "Deny", "Condition": {"StringLike": {"kms:EncryptionContext:k": names}}})
+    key = make_key(
+        node,
+        {**let("*", "kms:Encrypt"), "Effect": "Deny", "Condition": {"StringLike": {"kms:EncryptionContext:k": names}}},
+    )
     node.client(service="kms").create_grant(KeyId=key, GranteePrincipal=grantee.arn, Operations=["Encrypt"])
     grantee.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "short"})
     with refusal("AccessDeniedException", containing=["250000 steps"]):
@@ -182,7 +225,9 @@ def test_kms_grant_does_not_override_a_step_limit_denial(meter):
 # ---------------------------------------------------------------- lists
 
 
-@pytest.mark.parametrize("operation, member", [("list_roles", "Roles"), ("get_account_authorization_details", "RoleDetailList")])
+@pytest.mark.parametrize(
+    "operation, member", [("list_roles", "Roles"), ("get_account_authorization_details", "RoleDetailList")]
+)
 @LONG
 def test_pages_are_shorter_when_policy_documents_are_large(own_node, operation, member):
     iam = own_node.client(service="iam")
@@ -200,7 +245,9 @@ def test_listing_the_largest_secrets_stays_within_limits(meter):
     tags = [{"Key": f"{number}".ljust(128, "\U0001f511"), "Value": "\x01" * 256} for number in range(50)]
     for number in range(100):
         node.client().create_secret(Name=f"{prefix}/{number}", Description="\x01" * 2_048, Tags=tags)
-    answer = call_within_limits(meter, lambda: node.sign("ListSecrets", {"Filters": [{"Key": "name", "Values": [prefix]}]}))
+    answer = call_within_limits(
+        meter, lambda: node.sign("ListSecrets", {"Filters": [{"Key": "name", "Values": [prefix]}]})
+    )
     assert len(answer.json["SecretList"]) == 100
 
 
@@ -212,11 +259,15 @@ def test_search_with_too_many_words_names_the_limit(sm):
 # ---------------------------------------------------------------- JSON and forms
 
 
-@pytest.mark.parametrize("value, message", [
-    ("[" * 40 + "]" * 40, "The JSON is nested more than 32 levels deep."),
-    (json.dumps([0] * 5_000), "The JSON has more than 4096 values."),
-    ("9" * 40, "A number in the JSON has more than 32 characters, or an exponent of more than 3 digits."),
-], ids=["depth", "values", "number"])
+@pytest.mark.parametrize(
+    "value, message",
+    [
+        ("[" * 40 + "]" * 40, "The JSON is nested more than 32 levels deep."),
+        (json.dumps([0] * 5_000), "The JSON has more than 4096 values."),
+        ("9" * 40, "A number in the JSON has more than 32 characters, or an exponent of more than 3 digits."),
+    ],
+    ids=["depth", "values", "number"],
+)
 def test_json_error_names_the_exceeded_limit(node, value, message):
     answer = node.call("ListSecrets", f'{{"Unknown": {value}}}'.encode())
     assert (answer.status, answer.code, answer.message) == (400, "SerializationException", message)
@@ -225,7 +276,9 @@ def test_json_error_names_the_exceeded_limit(node, value, message):
 def test_long_form_parameter_names_stay_within_limits(meter):
     node = meter.node
     form = "&".join(["Action=GetCallerIdentity&Version=2011-06-15", *(f"{text(680)}=" for _ in range(990))]).encode()
-    call = signer(node, root_key(node), "sts").sign(None, form, host=node.host, content_type="application/x-www-form-urlencoded")
+    call = signer(node, root_key(node), "sts").sign(
+        None, form, host=node.host, content_type="application/x-www-form-urlencoded"
+    )
     assert call_within_limits(meter, lambda: call).status == 200
 
 
@@ -238,7 +291,9 @@ def unfinished_requests(node, path, byte_counts):
 
     They use a real access key ID, and the same source address as the legitimate clients.
     """
-    wrong_signer = with_options(node.signer, secret_access_key="not the secret", service="lambda" if path == FUNCTIONS else "secretsmanager")
+    wrong_signer = with_options(
+        node.signer, secret_access_key="not the secret", service="lambda" if path == FUNCTIONS else "secretsmanager"
+    )
     with contextlib.ExitStack() as connections:
         for byte_count in byte_counts:
             data = wrong_signer.sign("PutSecretValue", b" " * byte_count, host=node.host, path=path).render()

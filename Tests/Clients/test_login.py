@@ -1,4 +1,5 @@
 """`conclave login` and `logout`, and how other commands use the profile of a signed-in person."""
+
 from __future__ import annotations
 
 import base64
@@ -45,7 +46,9 @@ def server(tmp_path_factory: pytest.TempPathFactory, provider: ScriptedProvider)
         enable(made, provider)
         for role in ("admin", "reader"):
             run_as_admin(made, "sign-in", "grant", "--group", "staff", "--role", role)
-        made.client(service="iam").attach_role_policy(RoleName="admin", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
+        made.client(service="iam").attach_role_policy(
+            RoleName="admin", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess"
+        )
         run_as_admin(made, "access", "grant", "--role", "reader", "--read", "home/${aws:SourceIdentity}/*")
         yield made
     finally:
@@ -118,14 +121,21 @@ def test_the_first_sign_in_writes_the_profile(server: Node, unconfigured_laptop:
     output = unconfigured_laptop.login(person, *PROFILE, *cluster_options(server), "--format", "json")
     session = json.loads(output.splitlines()[-1])["session"]
     assert unconfigured_laptop.profile() == {
-        "region": server.region, "endpoint_url": server.endpoint, "ca_bundle": server.ca_file, "services": "conclave", "login_session": session,
+        "region": server.region,
+        "endpoint_url": server.endpoint,
+        "ca_bundle": server.ca_file,
+        "services": "conclave",
+        "login_session": session,
     }
     assert f"signin =\n  endpoint_url = {server.endpoint}\n" in unconfigured_laptop.config.read_text()
     assert credentials_work(server, unconfigured_laptop.credentials())
 
 
 def test_login_preserves_the_rest_of_the_config_file(server: Node, unconfigured_laptop: Laptop, person: str) -> None:
-    before = "# mine\r\n[default]\r\nregion=x\r\n\r\n[profile  conclave]\r\n  output = json\r\n  s3 =\r\n    region = nested\r\n"
+    before = (
+        "# mine\r\n[default]\r\nregion=x\r\n\r\n[profile  conclave]\r\n  output = "
+        "json\r\n  s3 =\r\n    region = nested\r\n"
+    )
     after = "\r\n; others\r\n[services conclave]\r\ns3 =\r\n  endpoint_url = https://127.0.0.1:1\r\n"
     real = unconfigured_laptop.home / "dotfile"
     real.write_bytes((before + after).encode())
@@ -136,7 +146,11 @@ def test_login_preserves_the_rest_of_the_config_file(server: Node, unconfigured_
     first = real.read_bytes().decode()
     assert first.startswith(before) and after in first and first.count("\n") == first.count("\r\n")
     assert unconfigured_laptop.config.is_symlink() and real.stat().st_mode & 0o777 == 0o640
-    assert {"region": server.region, "s3": {"region": "nested"}, "services": "conclave-sign-in"}.items() <= unconfigured_laptop.profile().items()
+    assert {
+        "region": server.region,
+        "s3": {"region": "nested"},
+        "services": "conclave-sign-in",
+    }.items() <= unconfigured_laptop.profile().items()
     unconfigured_laptop.login(person, *PROFILE, role="admin")
     assert real.read_bytes().decode() == first.replace("/reader/", "/admin/")
 
@@ -150,7 +164,11 @@ def test_login_opens_the_browser_and_ignores_stray_callbacks(laptop: Laptop, per
         url = address(process)
         wait_for(lambda: opened.exists() and opened.read_text() == url + "\n", 30, "the browser to open")
         callback = dict(parse_qsl(urlsplit(url).query))["redirect_uri"]
-        for stray in (f"{callback}?code=x&state=other", f"{callback}?error=access_denied", callback.replace("oauth/callback", "favicon.ico")):
+        for stray in (
+            f"{callback}?code=x&state=other",
+            f"{callback}?error=access_denied",
+            callback.replace("oauth/callback", "favicon.ico"),
+        ):
             assert laptop.browser.request(stray).status == 400
         laptop.browser.approve(url, person)
         assert finish(process)[0] == 0
@@ -163,7 +181,11 @@ def test_cancel_and_a_wrong_code_change_nothing(laptop: Laptop) -> None:
         laptop.browser.request(f"{query['redirect_uri']}?error=access_denied&state={query['state']}")
         status, output = finish(process)
         assert status == 1 and "cancelled" in output
-    for pasted, words in (("state=other&code=x", "not the code of this"), ("state={state}&code=x", "the cluster refuses"), ("", "input ended")):
+    for pasted, words in (
+        ("state=other&code=x", "not the code of this"),
+        ("state={state}&code=x", "the cluster refuses"),
+        ("", "input ended"),
+    ):
         with laptop.start("login", *PROFILE, "--remote") as process:
             query = dict(parse_qsl(urlsplit(address(process)).query))
             status, output = finish(process, base64.b64encode(pasted.format(**query).encode()).decode())
@@ -179,14 +201,20 @@ def test_login_rejects_unsuitable_profiles(server: Node, laptop: Laptop, dead_en
     keys.chmod(0o600)
     server_options = cluster_options(server)
     for options, words in (
-        (("--profile", "new"), "names no cluster"), (("--profile", "new", "--endpoint-url", server.endpoint), "--region"),
-        (("--profile", "conclave-tools"), "credential_process"), (("--profile", "keyed", *server_options), "has a key"), (server_options, "all AWS clients"),
-        (("--profile", "a]\n[b", *server_options), "not a name"), (("--profile", "other", *server_options), "names another cluster"),
+        (("--profile", "new"), "names no cluster"),
+        (("--profile", "new", "--endpoint-url", server.endpoint), "--region"),
+        (("--profile", "conclave-tools"), "credential_process"),
+        (("--profile", "keyed", *server_options), "has a key"),
+        (server_options, "all AWS clients"),
+        (("--profile", "a]\n[b", *server_options), "not a name"),
+        (("--profile", "other", *server_options), "names another cluster"),
         (("--profile", "other", "--region", "x"), "no answer"),
     ):
         done = laptop.run("login", *options)
         assert done.returncode == 1 and words in done.stderr and "/v1/authorize" not in done.stderr, options
-    assert "not a regular file" in refusal(laptop.run("login", *PROFILE, *server_options, AWS_CONFIG_FILE=str(laptop.home)))
+    assert "not a regular file" in refusal(
+        laptop.run("login", *PROFILE, *server_options, AWS_CONFIG_FILE=str(laptop.home))
+    )
 
 
 def test_commands_fail_if_sign_in_is_not_enabled(node: Node, unconfigured_laptop: Laptop) -> None:
@@ -200,7 +228,10 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
     config.read_string(json.loads(done.stdout)["config"])
     common = {"region": server.region, "endpoint_url": server.endpoint, "services": "work"}
     assert dict(config["profile work"]) == common
-    assert dict(config["profile work-tools"]) == {**common, "credential_process": "aws configure export-credentials --profile work"}
+    assert dict(config["profile work-tools"]) == {
+        **common,
+        "credential_process": "aws configure export-credentials --profile work",
+    }
     assert dict(config["services work"]) == dict.fromkeys(("signin", "sts"), f"\nendpoint_url = {server.endpoint}")
     for option, text in (("--name", "a b"), ("--ca-path", "~/ca.pem"), ("--ca-path", "/a\nb")):
         assert option in refusal(conclave("sign-in", "profile", option, text, **server.client_environment()))
@@ -213,7 +244,16 @@ def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_
     name = new_name()
     source = signed_in.home / "secrets.json"
     source.write_text(json.dumps({name: new_value()}))
-    copy = ("import", "aws", "--from-profile", "conclave", "--from-endpoint-url", server.endpoint, "--from-region", server.region)
+    copy = (
+        "import",
+        "aws",
+        "--from-profile",
+        "conclave",
+        "--from-endpoint-url",
+        server.endpoint,
+        "--from-region",
+        server.region,
+    )
     copy += ("--from-ca-bundle", server.ca_file, "--dry-run")
     for command in (("sign-in", "sessions"), ("function", "list"), ("import", "json", source), copy):
         old = signed_in.age(299, ofAnotherProgram=[1])
@@ -231,15 +271,23 @@ def test_access_key_takes_precedence_over_the_session(server: Node, signed_in: L
     keys = signed_in.home / ".aws/credentials"
     keys.write_text("[conclave]\naws_access_key_id = KEY\naws_secret_access_key = B\n")
     keys.chmod(0o600)
-    assert signed_in.credentials(*cluster_options(server)[:4], "--shared-credentials-file", signed_in.home / "none")["aws_session_token"]
-    assert json.loads(signed_in.run("agent", "credentials", *PROFILE, *cluster_options(server)).stdout)["AccessKeyId"] == "KEY"
+    assert signed_in.credentials(*cluster_options(server)[:4], "--shared-credentials-file", signed_in.home / "none")[
+        "aws_session_token"
+    ]
+    assert (
+        json.loads(signed_in.run("agent", "credentials", *PROFILE, *cluster_options(server)).stdout)["AccessKeyId"]
+        == "KEY"
+    )
     assert "no cluster to ask" in refusal(signed_in.run("agent", "credentials", *PROFILE))
 
 
 def test_botocore_shares_the_token_cache(server: Node, signed_in: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
     def key_of(profile: str) -> str:
         session = signed_in.botocore(monkeypatch, profile)
-        assert "assumed-role/admin/" in session.create_client("sts", endpoint_url=server.endpoint).get_caller_identity()["Arn"]
+        assert (
+            "assumed-role/admin/"
+            in session.create_client("sts", endpoint_url=server.endpoint).get_caller_identity()["Arn"]
+        )
         return session.get_credentials().access_key
 
     assert key_of("conclave") == key_of("conclave-tools") == signed_in.token["accessToken"]["accessKeyId"]
@@ -260,7 +308,9 @@ def test_concurrent_renewals_all_succeed(server: Node, signed_in: Laptop) -> Non
     assert credentials_work(server, signed_in.credentials())
 
 
-def test_renewal_uses_the_endpoint_from_the_flag_or_profile(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
+def test_renewal_uses_the_endpoint_from_the_flag_or_profile(
+    server: Node, signed_in: Laptop, dead_endpoint: str
+) -> None:
     old = signed_in.age()
     config = signed_in.config.read_text()
     assert signed_in.credentials(AWS_ENDPOINT_URL=dead_endpoint)["aws_access_key_id"] != old
@@ -273,7 +323,9 @@ def test_renewal_uses_the_endpoint_from_the_flag_or_profile(server: Node, signed
     assert "no cluster to ask" in refusal(signed_in.run("function", "list", *PROFILE))
 
 
-def test_session_is_not_renewed_or_ended_at_another_cluster(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
+def test_session_is_not_renewed_or_ended_at_another_cluster(
+    server: Node, signed_in: Laptop, dead_endpoint: str
+) -> None:
     claims = base64.urlsafe_b64encode(json.dumps({"iss": dead_endpoint}).encode()).decode()
     signed_in.config.write_text(signed_in.config.read_text().replace(server.endpoint, dead_endpoint))
     server_options = ("--endpoint-url", server.endpoint)
@@ -300,7 +352,11 @@ def test_missing_or_ended_session_suggests_the_login_command(server: Node, lapto
     assert suggests_login("sign-in", "sessions")
     laptop.login(person, *PROFILE, role="admin")
     assert conclave("sign-in", "end", person, "--data-dir", server.data).returncode == 0
-    assert suggests_login("sign-in", "sessions") and suggests_login("function", "list") and suggests_login("access", "grant", "--role", "r", "--read", "x")
+    assert (
+        suggests_login("sign-in", "sessions")
+        and suggests_login("function", "list")
+        and suggests_login("access", "grant", "--role", "r", "--read", "x")
+    )
     laptop.age()
     assert suggests_login("agent", "credentials")
     token = laptop.token
@@ -320,14 +376,20 @@ def test_logout_ends_the_session(server: Node, signed_in: Laptop, dead_endpoint:
     config = signed_in.config.read_text()
     done = signed_in.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=dead_endpoint)
     assert json.loads(done.stdout) == {"profile": "conclave", "ended_session": signed_in.profile()["login_session"]}
-    assert not credentials_work(server, credentials) and not signed_in.cache.exists() and signed_in.config.read_text() == config
+    assert (
+        not credentials_work(server, credentials)
+        and not signed_in.cache.exists()
+        and signed_in.config.read_text() == config
+    )
     again = signed_in.run("logout", *PROFILE)
     assert again.returncode == 0 and "not signed in" in again.stdout
     assert LOGIN_HINT in refusal(signed_in.run("function", "list", *PROFILE))
     assert "lacks the profile" in refusal(signed_in.run("logout", "--profile", "typo"))
 
 
-def test_switching_roles_ends_the_old_session_unless_a_profile_uses_it(server: Node, signed_in: Laptop, person: str) -> None:
+def test_switching_roles_ends_the_old_session_unless_a_profile_uses_it(
+    server: Node, signed_in: Laptop, person: str
+) -> None:
     admin = signed_in.credentials()
     file = signed_in.cache
     signed_in.login(person, *PROFILE, role="reader")
@@ -350,11 +412,20 @@ def test_logout_reports_an_unreachable_cluster_and_clears_the_cache(signed_in: L
 
 @pytest.mark.real
 @pytest.mark.parametrize("signs_in", ["aws", "conclave"])
-def test_the_aws_cli_and_conclave_share_a_session(server: Node, unconfigured_laptop: Laptop, person: str, signs_in: str) -> None:
+def test_the_aws_cli_and_conclave_share_a_session(
+    server: Node, unconfigured_laptop: Laptop, person: str, signs_in: str
+) -> None:
     aws = conda("awscli=2") / "bin" / "aws"
 
     def key_of(profile: str) -> Any:
-        done = unconfigured_laptop.run("configure", "export-credentials", "--profile", profile, program=aws, PATH=f"{aws.parent}:{unconfigured_laptop.environment['PATH']}")
+        done = unconfigured_laptop.run(
+            "configure",
+            "export-credentials",
+            "--profile",
+            profile,
+            program=aws,
+            PATH=f"{aws.parent}:{unconfigured_laptop.environment['PATH']}",
+        )
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)["AccessKeyId"]
 
@@ -364,4 +435,8 @@ def test_the_aws_cli_and_conclave_share_a_session(server: Node, unconfigured_lap
     assert unconfigured_laptop.age() != unconfigured_laptop.credentials()["aws_access_key_id"] == key_of("conclave")
     assert unconfigured_laptop.age() != key_of("conclave") == unconfigured_laptop.credentials()["aws_access_key_id"]
     credentials = unconfigured_laptop.credentials()
-    assert credentials_work(server, credentials) and unconfigured_laptop.run("logout", *PROFILE).returncode == 0 and not credentials_work(server, credentials)
+    assert (
+        credentials_work(server, credentials)
+        and unconfigured_laptop.run("logout", *PROFILE).returncode == 0
+        and not credentials_work(server, credentials)
+    )

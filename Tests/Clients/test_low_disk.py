@@ -1,4 +1,5 @@
 """Access can be revoked while disk space is low. The tests simulate low space with a reserve larger than any disk."""
+
 from __future__ import annotations
 
 import json
@@ -51,17 +52,30 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
 
     def add_reader(way, revoke, *actions, secret="s"):
         ann = user(node, *actions)
-        revocations[way] = (lambda: outcome(ann.sm.get_secret_value, SecretId=secret), lambda: revoke(name_of(ann), ann.credentials["AccessKeyId"]))
+        revocations[way] = (
+            lambda: outcome(ann.sm.get_secret_value, SecretId=secret),
+            lambda: revoke(name_of(ann), ann.credentials["AccessKeyId"]),
+        )
         return ann
 
     def attach_new_deny(name, _):
-        iam.attach_user_policy(UserName=name, PolicyArn=iam.create_policy(PolicyName="deny", PolicyDocument=policy(DENY))["Policy"]["Arn"])
+        iam.attach_user_policy(
+            UserName=name, PolicyArn=iam.create_policy(PolicyName="deny", PolicyDocument=policy(DENY))["Policy"]["Arn"]
+        )
 
     read = READ["Action"]
-    inactive = add_reader("key deactivated", lambda name, key: iam.update_access_key(UserName=name, AccessKeyId=key, Status="Inactive"), read)
+    inactive = add_reader(
+        "key deactivated",
+        lambda name, key: iam.update_access_key(UserName=name, AccessKeyId=key, Status="Inactive"),
+        read,
+    )
     add_reader("key deleted", lambda name, key: iam.delete_access_key(UserName=name, AccessKeyId=key), read)
     add_reader("policy deleted", lambda name, _: iam.delete_user_policy(UserName=name, PolicyName="work"), read)
-    add_reader("deny added", lambda name, _: iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=policy(DENY)), read)
+    add_reader(
+        "deny added",
+        lambda name, _: iam.put_user_policy(UserName=name, PolicyName="deny", PolicyDocument=policy(DENY)),
+        read,
+    )
     add_reader("deny attached", attach_new_deny, read)
     ann = add_reader("policy detached", lambda name, _: iam.detach_user_policy(UserName=name, PolicyArn=reading))
     iam.attach_user_policy(UserName=name_of(ann), PolicyArn=reading)
@@ -69,11 +83,21 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
     iam.add_user_to_group(UserName=name_of(ann), GroupName="readers")
     for way, revoke, condition in (
         ("policy-deleted", lambda *_: sm.delete_resource_policy(SecretId="policy-deleted"), {}),
-        ("policy-replaced", lambda *_: sm.put_resource_policy(SecretId="policy-replaced", ResourcePolicy=policy(let(ACCOUNT, read))), {}),
-        ("untagged", lambda *_: sm.untag_resource(SecretId="untagged", TagKeys=["open"]), {"Condition": {"Null": {"aws:ResourceTag/open": "false"}}}),
+        (
+            "policy-replaced",
+            lambda *_: sm.put_resource_policy(SecretId="policy-replaced", ResourcePolicy=policy(let(ACCOUNT, read))),
+            {},
+        ),
+        (
+            "untagged",
+            lambda *_: sm.untag_resource(SecretId="untagged", TagKeys=["open"]),
+            {"Condition": {"Null": {"aws:ResourceTag/open": "false"}}},
+        ),
     ):
         sm.create_secret(Name=way, SecretString=new_value(), Tags=[{"Key": "open", "Value": "yes"}])
-        sm.put_resource_policy(SecretId=way, ResourcePolicy=policy(let(add_reader(way, revoke, secret=way).arn, read, **condition)))
+        sm.put_resource_policy(
+            SecretId=way, ResourcePolicy=policy(let(add_reader(way, revoke, secret=way).arn, read, **condition))
+        )
 
     bob = user(node)
     other = neighbour(node)
@@ -100,10 +124,12 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         "account disabled": (lambda: outcome(other.sm.list_secrets), disable_account),
         "trust policy replaced": (
             lambda: outcome(as_somebody(node, bob.credentials, "sts").assume_role, RoleArn=role, RoleSessionName="bob"),
-            lambda: iam.update_assume_role_policy(RoleName="role", PolicyDocument=policy(TRUST))),
+            lambda: iam.update_assume_role_policy(RoleName="role", PolicyDocument=policy(TRUST)),
+        ),
         "permission removed": (
             lambda: outcome(as_somebody(node, bob.credentials, "lambda").get_function, FunctionName=function),
-            lambda: functions.remove_permission(FunctionName=function, StatementId="bob")),
+            lambda: functions.remove_permission(FunctionName=function, StatementId="bob"),
+        ),
     }
 
     restart(low, LOW_DISK_OPTIONS)
@@ -112,13 +138,18 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         assert use() == "ok", way
         revoke()
         assert use() != "ok", way
-    assert outcome(as_somebody(low, inactive.credentials).get_secret_value, SecretId="s") == "UnrecognizedClientException"
+    assert (
+        outcome(as_somebody(low, inactive.credentials).get_secret_value, SecretId="s") == "UnrecognizedClientException"
+    )
 
     # Writes that only grant access or use up space are still refused.
     for call, members in (
         (iam.create_user, {"UserName": "new"}),
         (iam.create_access_key, {"UserName": name_of(bob)}),
-        (iam.update_access_key, {"UserName": name_of(inactive), "AccessKeyId": inactive.credentials["AccessKeyId"], "Status": "Active"}),
+        (
+            iam.update_access_key,
+            {"UserName": name_of(inactive), "AccessKeyId": inactive.credentials["AccessKeyId"], "Status": "Active"},
+        ),
         (iam.put_user_policy, {"UserName": name_of(bob), "PolicyName": "more", "PolicyDocument": policy(READ)}),
         (iam.attach_user_policy, {"UserName": name_of(bob), "PolicyArn": reading}),
         (kms.create_key, {}),
@@ -136,10 +167,15 @@ def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_
     for client in (node.client(), other.sm):
         client.create_secret(Name="s")
     restart(node, LOW_DISK_OPTIONS)
-    padded = json.dumps({"Version": "2012-10-17", "Statement": [{**DENY, "Action": "secretsmanager:RotateSecret"}]}) + " " * 100_000
+    padded = (
+        json.dumps({"Version": "2012-10-17", "Statement": [{**DENY, "Action": "secretsmanager:RotateSecret"}]})
+        + " " * 100_000
+    )
     iam = node.client(service="iam")
     outcomes = [
-        outcome(iam.put_user_policy, UserName=name_of(ann), PolicyName="p", PolicyDocument=padded + " " * number) for number in range(30)]
+        outcome(iam.put_user_policy, UserName=name_of(ann), PolicyName="p", PolicyDocument=padded + " " * number)
+        for number in range(30)
+    ]
     # Each account may use 2 MiB of the reserve.
     assert outcomes == ["ok"] * 20 + ["ServiceUnavailable"] * 10
     assert node.log.read_text().count("used up their part of the reserve") == 1
@@ -174,16 +210,19 @@ def test_revocations_reach_another_region_while_a_disk_is_low(tmp_path, request,
         # A value that the replica region cannot store must not block the revocations that follow it.
         for secret in ("busy", "s"):
             home.client().put_secret_value(SecretId=secret, SecretString=new_value())
-    home.client(service="iam").update_access_key(UserName=name_of(ann), AccessKeyId=ann.credentials["AccessKeyId"], Status="Inactive")
+    home.client(service="iam").update_access_key(
+        UserName=name_of(ann), AccessKeyId=ann.credentials["AccessKeyId"], Status="Inactive"
+    )
     home.client().delete_resource_policy(SecretId="s")
     wait_for(lambda: not reads(ann) and not reads(bob), ARRIVES_SECONDS, "both to be refused")
     assert away.client().get_secret_value(SecretId="s") and refuses_writes(node)
     if low == AWAY:
+
         def replica():
             return home.client().describe_secret(SecretId="s")["ReplicationStatus"][0]
 
         wait_for(lambda: "is low" in replica().get("StatusMessage", ""), ARRIVES_SECONDS, "the cause")
         assert node.stop() == 0
-        del node.options[:len(LOW_DISK_OPTIONS)]
+        del node.options[: len(LOW_DISK_OPTIONS)]
         regions.start(node)
         wait_for(lambda: replica()["Status"] == "InSync", ARRIVES_SECONDS, "the value")

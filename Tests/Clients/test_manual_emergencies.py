@@ -1,4 +1,5 @@
 """Causes each emergency in docs/run/emergencies.md, then resolves it by running the page's commands as printed."""
+
 from __future__ import annotations
 
 import json
@@ -23,11 +24,18 @@ pytestmark = pytest.mark.about("kernel", "seals", "backups", "audit", "replicas"
 PAGE = "docs/run/emergencies.md"
 
 
-def client_for(node: Machine, service: str = "secretsmanager", key: Any = None, region: str = "us-east-1", ca: Any = None) -> Any:
+def client_for(
+    node: Machine, service: str = "secretsmanager", key: Any = None, region: str = "us-east-1", ca: Any = None
+) -> Any:
     key_id, secret = key or node.site.root_key
     return new_client(
-        service, endpoint_url=f"https://{node.address}:8443", verify=str(ca or node.path("/var/lib/conclave/tls/ca.pem")), region_name=region,
-        aws_access_key_id=key_id, aws_secret_access_key=secret, config=Config(retries={"total_max_attempts": 1}, proxies={}),
+        service,
+        endpoint_url=f"https://{node.address}:8443",
+        verify=str(ca or node.path("/var/lib/conclave/tls/ca.pem")),
+        region_name=region,
+        aws_access_key_id=key_id,
+        aws_secret_access_key=secret,
+        config=Config(retries={"total_max_attempts": 1}, proxies={}),
     )
 
 
@@ -74,8 +82,15 @@ def test_recovery_from_a_damaged_audit_file_and_a_lost_majority(make_cluster: Ca
     verify, repair, verify_again, accept_loss = blocks(PAGE, "An audit file is damaged")
     client_for(survivor).create_secret(Name="evidence", SecretString="x")
     survivor.wait_until_succeeds(verify)
-    wait_for(lambda: all(b"evidence" in audit_copies_on(node) for node in lost), 30, "the other nodes to copy the record", every=0.1)
-    (file,) = [file for file in survivor.path("/var/lib/conclave/audit").glob("*.records") if b"evidence" in file.read_bytes()]
+    wait_for(
+        lambda: all(b"evidence" in audit_copies_on(node) for node in lost),
+        30,
+        "the other nodes to copy the record",
+        every=0.1,
+    )
+    (file,) = [
+        file for file in survivor.path("/var/lib/conclave/audit").glob("*.records") if b"evidence" in file.read_bytes()
+    ]
     with file.open("r+b") as opened:
         opened.seek(file.read_bytes().index(b"evidence"))
         opened.write(b"innocent")
@@ -105,7 +120,10 @@ def audit_copies_on(node: Machine) -> bytes:
 
 def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., ProductionCluster]) -> None:
     cluster = make_cluster()
-    cluster.nodes[0].run("conclave operator snapshot save /mnt/conclave/last --data-dir /var/lib/conclave --seal-key-file /etc/conclave/seal.key")
+    cluster.nodes[0].run(
+        "conclave operator snapshot save /mnt/conclave/last --data-dir "
+        "/var/lib/conclave --seal-key-file /etc/conclave/seal.key"
+    )
     cluster.nodes[0].power_off()
 
     restore, open_node, resume = blocks(PAGE, "All nodes are lost")
@@ -114,7 +132,10 @@ def test_recovery_from_the_loss_of_all_nodes(make_cluster: Callable[..., Product
     node.wait_until("sealed").run(open_node, typed=cluster.shares)
     node.run(resume)
     node.run("sudo systemctl restart conclave\n")
-    assert read_token(client_for(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem"))) == "kept"
+    assert (
+        read_token(client_for(node.wait_until("ok"), ca=cluster.nodes[0].path("/var/lib/conclave/tls/ca.pem")))
+        == "kept"
+    )
 
 
 def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., ProductionCluster]) -> None:
@@ -122,12 +143,19 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     (eu,) = make_cluster(region="eu-west-1").nodes
     eu.run("umask 077; conclave region token create --data-dir /var/lib/conclave >token")
     shutil.copy(eu.home / "token", us.home)
-    us.run(f"conclave region add eu-west-1 --endpoint {eu.address}:8444 --token-file token --data-dir /var/lib/conclave")
+    us.run(
+        f"conclave region add eu-west-1 --endpoint {eu.address}:8444 --token-file token --data-dir /var/lib/conclave"
+    )
     us.run("conclave region accounts share eu-west-1 --data-dir /var/lib/conclave")
     eu.run("conclave region accounts follow us-east-1 --data-dir /var/lib/conclave")
 
     def wait_until_both_serve(value: str) -> None:
-        wait_for(lambda: read_token(client_for(us)) == read_token(in_eu) == value, 60, f"both regions to serve '{value}'", every=0.1)
+        wait_for(
+            lambda: read_token(client_for(us)) == read_token(in_eu) == value,
+            60,
+            f"both regions to serve '{value}'",
+            every=0.1,
+        )
 
     in_eu = client_for(eu, key=us.site.root_key, region="eu-west-1")
     wait_for(lambda: read_token(in_eu) == "ResourceNotFoundException", 30, "the account to arrive", every=0.1)
@@ -140,7 +168,9 @@ def test_failover_from_a_lost_region_and_failback(make_cluster: Callable[..., Pr
     in_eu.put_secret_value(SecretId="shop/token", SecretString="during the outage")
 
     def wait_for_rejoin_plan(node: Machine, command: str) -> None:
-        wait_for(lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25)
+        wait_for(
+            lambda: "shop/token" in node.attempt(command).stdout, 60, "the region to hear of the promotion", every=0.25
+        )
 
     rejoin, lag, take_back, follow = blocks(PAGE, "Fail back to the first region")
     us.run("sudo systemctl start conclave\n")
@@ -192,7 +222,9 @@ def test_recovery_from_an_attack_with_a_stolen_access_key(make_cluster: Callable
 
     printed = node.run(replace_root_key, ACCOUNT=account, KEY_ID=cluster.site.root_key[0])
     assert read_token(client_for(node)) == "UnrecognizedClientException"
-    assert read_token(client_for(node, key=re.search(r"access_key_id +(\S+).*secret_access_key +(\S+)", printed, flags=re.S).groups())) == read_token(application)
+    assert read_token(
+        client_for(node, key=re.search(r"access_key_id +(\S+).*secret_access_key +(\S+)", printed, flags=re.S).groups())
+    ) == read_token(application)
     assert "CreateUser" in node.run(search, USER="root")
 
 

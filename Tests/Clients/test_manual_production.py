@@ -1,4 +1,5 @@
 """Runs the commands of the production guide as printed."""
+
 from __future__ import annotations
 
 import json

@@ -1,4 +1,5 @@
 """However many clients connect, the node keeps enough file descriptors for its log, state and snapshots."""
+
 from __future__ import annotations
 
 import os
@@ -52,7 +53,9 @@ def test_connection_flood_does_not_exhaust_file_descriptors(make_node, tmp_path)
         for _ in range(2 * hard):
             held.append(socket.create_connection(("127.0.0.1", node.port), timeout=10))
         assert open_file_count(node) < hard - 40
-        with urllib.request.urlopen(f"http://{(node.data / 'ops-address').read_text().strip()}/health", timeout=10) as answer:
+        with urllib.request.urlopen(
+            f"http://{(node.data / 'ops-address').read_text().strip()}/health", timeout=10
+        ) as answer:
             assert answer.status == 200
         saved = conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", node.data)
         assert saved.returncode == 0, saved.stderr

@@ -1,4 +1,5 @@
 """Runs OpenTofu with the AWS provider on stacks that were written for AWS."""
+
 from __future__ import annotations
 
 import json
@@ -59,6 +60,19 @@ def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu
 def test_each_unsupported_resource_gets_a_clear_error(node, opentofu, tmp_path):
     tofu = terraform_for(node, "not_offered.tf", tmp_path, opentofu)
     tofu("init")
-    errors = [" ".join(error.split()) for error in tofu("apply", "-auto-approve", status=1).split("Error: ", 1)[1].split("\nError: ")]
+    errors = [
+        " ".join(error.split())
+        for error in tofu("apply", "-auto-approve", status=1).split("Error: ", 1)[1].split("\nError: ")
+    ]
     named = [re.findall(r"Conclave does not offer [\w ]*service '(\w+)'", error) or [error] for error in errors]
-    assert sorted(found[0] for found in named) == ["ec2", "lambda", "logs", "monitoring", "route53", "s3", "sns", "sqs", "ssm"]
+    assert sorted(found[0] for found in named) == [
+        "ec2",
+        "lambda",
+        "logs",
+        "monitoring",
+        "route53",
+        "s3",
+        "sns",
+        "sqs",
+        "ssm",
+    ]

@@ -2,6 +2,7 @@
 
 Only the proxy can resolve the host OUTSIDE, so no direct connection reaches it. Every process can resolve INSIDE.
 """
+
 from __future__ import annotations
 
 import base64
@@ -50,7 +51,9 @@ class CorporateNetwork:
         self.proxy = self.start_proxy()
 
     def start_proxy(self, *settings: str) -> Tinyproxy:
-        return self.stack.enter_context(tinyproxy([*with_hosts(self.folder / "proxy-hosts"), self._program], self.folder, *settings))
+        return self.stack.enter_context(
+            tinyproxy([*with_hosts(self.folder / "proxy-hosts"), self._program], self.folder, *settings)
+        )
 
     def expose(self, port: int) -> int:
         """Relays a new port on ADDRESS to a loopback port, and returns the new port."""
@@ -99,7 +102,12 @@ class ExposedNode:
         self.port = company.expose(node.port)
 
     def environment(self, host: str, **more: str) -> dict[str, str]:
-        return {**self.node.client_environment(), "AWS_ENDPOINT_URL": f"https://{host}:{self.port}", "NO_PROXY": "", **more}
+        return {
+            **self.node.client_environment(),
+            "AWS_ENDPOINT_URL": f"https://{host}:{self.port}",
+            "NO_PROXY": "",
+            **more,
+        }
 
     def ask(self, host: str, **environment: str) -> subprocess.CompletedProcess:
         return conclave("function", "list", **self.environment(host, **environment))
@@ -115,19 +123,44 @@ def succeeds_silently(done: subprocess.CompletedProcess) -> bool:
     return True
 
 
-def test_no_proxy_decides_between_proxied_and_direct_connections(company: CorporateNetwork, cluster: ExposedNode) -> None:
+def test_no_proxy_decides_between_proxied_and_direct_connections(
+    company: CorporateNetwork, cluster: ExposedNode
+) -> None:
     def is_proxied(host: str, **variables: str) -> bool:
         before = len(company.proxy.asked)
-        return succeeds_silently(cluster.ask(host, **{"HTTPS_PROXY": company.proxy.url, **variables})) and len(company.proxy.asked) > before
+        return (
+            succeeds_silently(cluster.ask(host, **{"HTTPS_PROXY": company.proxy.url, **variables}))
+            and len(company.proxy.asked) > before
+        )
 
     direct = {
-        INSIDE: ["*", INSIDE, "corp.test", ".corp.test", "*.corp.test", "a.test, CORP.Test.", "a.test corp.test", f"*.corp.test:{cluster.port}"],
-        ADDRESS: [ADDRESS, f"{ADDRESS}:{cluster.port}", "192.0.2.0/24", "10.0.0.0/8,192.0.2.9/30", "0.0.0.0/0"]}
-    proxied = {INSIDE: ["", ",.", "orp.test", "corp.test:1", "secrets", ADDRESS], ADDRESS: ["2.10", "192.0.2.0/29", "192.0.2.10/33", f"{ADDRESS}:1"]}
+        INSIDE: [
+            "*",
+            INSIDE,
+            "corp.test",
+            ".corp.test",
+            "*.corp.test",
+            "a.test, CORP.Test.",
+            "a.test corp.test",
+            f"*.corp.test:{cluster.port}",
+        ],
+        ADDRESS: [ADDRESS, f"{ADDRESS}:{cluster.port}", "192.0.2.0/24", "10.0.0.0/8,192.0.2.9/30", "0.0.0.0/0"],
+    }
+    proxied = {
+        INSIDE: ["", ",.", "orp.test", "corp.test:1", "secrets", ADDRESS],
+        ADDRESS: ["2.10", "192.0.2.0/29", "192.0.2.10/33", f"{ADDRESS}:1"],
+    }
     for expected, table in ((False, direct), (True, proxied)):
-        assert [(host, text) for host, lists in table.items() for text in lists if is_proxied(host, NO_PROXY=text) != expected] == []
+        assert [
+            (host, text)
+            for host, lists in table.items()
+            for text in lists
+            if is_proxied(host, NO_PROXY=text) != expected
+        ] == []
     assert not is_proxied(INSIDE, no_proxy="corp.test", NO_PROXY="other.test")
-    assert is_proxied(OUTSIDE, https_proxy=f"127.0.0.1:{company.proxy.port}/", HTTPS_PROXY=f"http://127.0.0.1:{free_port()}")
+    assert is_proxied(
+        OUTSIDE, https_proxy=f"127.0.0.1:{company.proxy.port}/", HTTPS_PROXY=f"http://127.0.0.1:{free_port()}"
+    )
     for host in ("127.0.0.1", "localhost"):
         assert not is_proxied(host, AWS_ENDPOINT_URL=f"https://{host}:{cluster.node.port}")
 
@@ -159,7 +192,10 @@ def test_https_proxy_needs_a_trusted_certificate(company: CorporateNetwork, clus
     context.load_cert_chain(*company.issue())
 
     def terminate_tls(connection: socket.socket) -> None:
-        with context.wrap_socket(connection, server_side=True) as outer, socket.create_connection(("127.0.0.1", company.proxy.port)) as inner:
+        with (
+            context.wrap_socket(connection, server_side=True) as outer,
+            socket.create_connection(("127.0.0.1", company.proxy.port)) as inner,
+        ):
             other = {outer: inner, inner: outer}
             while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
                 other[source].sendall(data)
@@ -173,7 +209,9 @@ def test_falls_back_to_a_direct_connection_if_the_proxy_fails(company: Corporate
     strict = company.start_proxy("ConnectPort 443")
     intercepting_port = company.listen(lambda connection: intercept_tls(connection, company))
     for url, reason in {
-        strict.url: "status 403", f"http://127.0.0.1:{free_port()}": "Connection refused", "socks5://127.0.0.1": "SOCKS",
+        strict.url: "status 403",
+        f"http://127.0.0.1:{free_port()}": "Connection refused",
+        "socks5://127.0.0.1": "SOCKS",
         f"http://127.0.0.1:{company.listen(lambda connection: connection.recv(4096))}": "closed the connection",
         f"http://127.0.0.1:{company.listen(lambda connection: connection.sendall(b'SSH-2.0') or connection.recv(4096))}": "not answer in HTTP",
         f"http://127.0.0.1:{intercepting_port}": "is not trusted",
@@ -184,7 +222,9 @@ def test_falls_back_to_a_direct_connection_if_the_proxy_fails(company: Corporate
 
     # A runner opens many connections, but tries the failing proxy only once.
     before = len(strict.asked)
-    with runner.running(cluster.node, company.folder, "--endpoint-url", f"https://{INSIDE}:{cluster.port}", HTTPS_PROXY=strict.url) as running:
+    with runner.running(
+        cluster.node, company.folder, "--endpoint-url", f"https://{INSIDE}:{cluster.port}", HTTPS_PROXY=strict.url
+    ) as running:
         account = runner.Account(cluster.node)
         for _ in range(2):
             assert account.invoke(account.function("conclave.url")).error
@@ -214,10 +254,17 @@ def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cl
     with serving(company.certificate, ADDRESS) as vault:
         vault.secrets = {"db": [value]}
         run = Import(
-            cluster.node, "", VAULT_ADDR=f"https://{OUTSIDE}:{vault.server_port}", VAULT_CACERT=company.root, HTTPS_PROXY=company.proxy.url)
+            cluster.node,
+            "",
+            VAULT_ADDR=f"https://{OUTSIDE}:{vault.server_port}",
+            VAULT_CACERT=company.root,
+            HTTPS_PROXY=company.proxy.url,
+        )
     assert run.outcome == (0, {"db": "created"}) and company.proxy.asked == [f"{OUTSIDE}:{vault.server_port}"]
     command = [executable(), "agent", "--listen", "none", "--secret", f"db={file}"]
-    with subprocess.Popen(command, env=cluster.environment(OUTSIDE, HTTPS_PROXY=company.proxy.url), stderr=subprocess.DEVNULL) as agent:
+    with subprocess.Popen(
+        command, env=cluster.environment(OUTSIDE, HTTPS_PROXY=company.proxy.url), stderr=subprocess.DEVNULL
+    ) as agent:
         try:
             wait_for(file.exists, 30, "the agent's file")
         finally:
@@ -226,32 +273,66 @@ def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cl
     file.unlink()
 
 
-def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(company: CorporateNetwork, cluster: ExposedNode, make_node) -> None:
+def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
+    company: CorporateNetwork, cluster: ExposedNode, make_node
+) -> None:
     kms = cluster.node
     credentials = company.folder / "credentials"
     header = company.folder / "header"
     credentials.touch(0o600)
-    credentials.write_text(f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n")
+    credentials.write_text(
+        f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n"
+    )
     header.write_text("Bearer word")
     with receiving(company) as receiver:
         receiver.willing.set()
         sink, syslog = (company.expose(receiver.server_address[1]) for _ in range(2))
-        node = make_node(options=[
-            *AUDITED, "--audit-sink", f"https://{OUTSIDE}:{sink}/in", "--audit-sink-authorization-file", str(header),
-            "--audit-syslog", f"{INSIDE}:{syslog}", "--audit-ca-file", str(company.root)])
+        node = make_node(
+            options=[
+                *AUDITED,
+                "--audit-sink",
+                f"https://{OUTSIDE}:{sink}/in",
+                "--audit-sink-authorization-file",
+                str(header),
+                "--audit-syslog",
+                f"{INSIDE}:{syslog}",
+                "--audit-ca-file",
+                str(company.root),
+            ]
+        )
         node.start(environment={"HTTPS_PROXY": company.proxy.url})
         wait_for(lambda: receiver.posted and receiver.logged, 30, "the records")
         key = kms.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
-        stdout_of(conclave(
-            "operator", "seal", "add", "kms", "--data-dir", node.data, "--endpoint-url", f"https://{OUTSIDE}:{cluster.port}", "--region", kms.region,
-            "--key-id", key, "--ca-bundle", kms.ca_file, "--credentials-file", credentials, HTTPS_PROXY=company.proxy.url))
+        stdout_of(
+            conclave(
+                "operator",
+                "seal",
+                "add",
+                "kms",
+                "--data-dir",
+                node.data,
+                "--endpoint-url",
+                f"https://{OUTSIDE}:{cluster.port}",
+                "--region",
+                kms.region,
+                "--key-id",
+                key,
+                "--ca-bundle",
+                kms.ca_file,
+                "--credentials-file",
+                credentials,
+                HTTPS_PROXY=company.proxy.url,
+            )
+        )
         stdout_of(operator(node, "seal", "remove", "file"))
         node.stop()
         node.start(environment={"HTTPS_PROXY": company.proxy.url}).stop()
     assert set(company.proxy.asked) == {f"{OUTSIDE}:{sink}", f"{OUTSIDE}:{cluster.port}"}
 
 
-def test_url_function_sends_only_allowed_addresses_to_the_proxy(company: CorporateNetwork, cluster: ExposedNode) -> None:
+def test_url_function_sends_only_allowed_addresses_to_the_proxy(
+    company: CorporateNetwork, cluster: ExposedNode
+) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*company.issue())
 
@@ -265,9 +346,18 @@ def test_url_function_sends_only_allowed_addresses_to_the_proxy(company: Corpora
     port = company.expose(company.listen(answer))
     account = runner.Account(cluster.node)
     key = account.secrets.create_secret(Name="key", SecretString="k" * 32)["Name"]
-    options = ["--endpoint-url", f"https://{OUTSIDE}:{cluster.port}", "--allow-url-host", "*.test", "--trust-file", company.root]
+    options = [
+        "--endpoint-url",
+        f"https://{OUTSIDE}:{cluster.port}",
+        "--allow-url-host",
+        "*.test",
+        "--trust-file",
+        company.root,
+    ]
     with runner.running(cluster.node, company.folder, *options, HTTPS_PROXY=company.proxy.url):
         inside, local, outside = (
-            account.invoke(account.function("conclave.url", URL=f"https://{host}:{port}", SIGNING_SECRET=key)) for host in (INSIDE, LOCAL, OUTSIDE))
+            account.invoke(account.function("conclave.url", URL=f"https://{host}:{port}", SIGNING_SECRET=key))
+            for host in (INSIDE, LOCAL, OUTSIDE)
+        )
     assert (inside.result, local.error, outside.error) == (1, "URL.NotAllowed", "URL.Unreachable")
     assert set(company.proxy.asked) == {f"{OUTSIDE}:{cluster.port}", f"{ADDRESS}:{port}"}

@@ -1,6 +1,7 @@
 """`--tls-certificate-file` and `--tls-key-file`: operator-supplied certificates, as certbot, Kubernetes and Windows
 write them.
 """
+
 from __future__ import annotations
 
 import os
@@ -61,9 +62,11 @@ def start_with_certificate(node: Node, certificate, key) -> Node:
 @pytest.mark.parametrize(
     "key",
     [
-        ("rsa:2048",), ("rsa-pss", "-pkeyopt", "rsa_keygen_bits:2048"),
+        ("rsa:2048",),
+        ("rsa-pss", "-pkeyopt", "rsa_keygen_bits:2048"),
         ("rsa-pss", "-pkeyopt", "rsa_keygen_bits:2048", "-pkeyopt", "rsa_pss_keygen_md:sha384"),
-        ("ec", "-pkeyopt", "ec_paramgen_curve:P-521"), ("ed25519",),
+        ("ec", "-pkeyopt", "ec_paramgen_curve:P-521"),
+        ("ed25519",),
     ],
     ids=["RSA", "RSA-PSS", "RSA-PSS with SHA-384", "P-521", "Ed25519"],
 )
@@ -74,7 +77,9 @@ def test_every_accepted_key_type_serves_tls(make_node, authority, key, version):
 
 def test_key_that_no_client_supports_is_refused_at_startup(make_node, authority):
     certificate, key = authority.issue("odd", ("ec", "-pkeyopt", "ec_paramgen_curve:secp256k1"))
-    error = refusal(conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", *options(certificate, key)))
+    error = refusal(
+        conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", *options(certificate, key))
+    )
     assert str(certificate) in error and "no client" in error
 
 
@@ -107,7 +112,8 @@ def reencoder(encoding: str, mark: bytes):
 
 @LONG
 @pytest.mark.parametrize(
-    "change", [reencoder("utf-8-sig", b""), reencoder("utf-16", b""), reencoder("latin-1", b"M\xfcller\r\n")],
+    "change",
+    [reencoder("utf-8-sig", b""), reencoder("utf-16", b""), reencoder("latin-1", b"M\xfcller\r\n")],
     ids=["byte order mark", "UTF-16", "a name in Latin-1"],
 )
 def test_files_saved_on_windows_are_accepted(make_node, authority, change):
@@ -117,7 +123,8 @@ def test_files_saved_on_windows_are_accepted(make_node, authority, change):
     assert served_subject(start_with_certificate(make_node(), certificate, key), authority) == "windows"
 
 
-# ---------------------------------------------------------------- bad files are reported before the node joins a cluster
+# ---------------------------------------------------------------- bad files are reported before the node joins a
+# cluster
 
 
 # Each of these functions makes the files unusable in one way, and returns the parts that the error message must
@@ -166,7 +173,14 @@ def world_readable_key(certificate, key, authority):
 
 
 DEFECTS = [
-    encrypted_key, encrypted_key_in_traditional_format, chain_in_wrong_order, mismatched_key, missing_certificate, swapped_files, missing_key, world_readable_key,
+    encrypted_key,
+    encrypted_key_in_traditional_format,
+    chain_in_wrong_order,
+    mismatched_key,
+    missing_certificate,
+    swapped_files,
+    missing_key,
+    world_readable_key,
 ]
 
 
@@ -176,7 +190,14 @@ def test_unusable_certificate_is_refused_before_any_data_is_created(authority, t
     expected = harm(certificate, key, authority)
     # The join token is invalid too, which proves that the certificate is checked first.
     done = conclave(
-        "serve", "--data-dir", tmp_path / "data", "--join", "127.0.0.1:1", *options(certificate, key), CONCLAVE_JOIN_TOKEN="none")
+        "serve",
+        "--data-dir",
+        tmp_path / "data",
+        "--join",
+        "127.0.0.1:1",
+        *options(certificate, key),
+        CONCLAVE_JOIN_TOKEN="none",
+    )
     error = refusal(done)
     assert all(str(part) in error for part in expected), error
     assert "cannot be used for TLS" in error or harm is world_readable_key

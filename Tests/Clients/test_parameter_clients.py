@@ -1,6 +1,7 @@
 """Parameter Store with the AWS CLI and Powertools, and with replayed calls of chamber, External Secrets Operator and
 the CSI provider.
 """
+
 from __future__ import annotations
 
 import json
@@ -12,7 +13,21 @@ import pytest
 from support.keys import make_key, outcome
 from support.marks import LONG
 from support.node import Node, new_value
-from support.parameters import RawSSM, User, arn, every, get, history, new_level, new_path, put, statement, tag_list, tags, where
+from support.parameters import (
+    RawSSM,
+    User,
+    arn,
+    every,
+    get,
+    history,
+    new_level,
+    new_path,
+    put,
+    statement,
+    tag_list,
+    tags,
+    where,
+)
 from test_awscli import AWS
 
 pytestmark = pytest.mark.about("parameterstore")
@@ -28,10 +43,16 @@ def aws(node: Node, tmp_path: Any) -> Any:
     """Returns a function that runs `aws ssm`, as in aws("get-parameter --name", name), and returns the parsed JSON
     output or the error code.
     """
+
     def run(words: str, *more: str) -> Any:
         done = subprocess.run(
             [str(AWS), "ssm", *words.split(), *more, "--output", "json", "--endpoint-url", node.endpoint],
-            env={**node.client_environment(), "HOME": str(tmp_path)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+            env={**node.client_environment(), "HOME": str(tmp_path)},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
         return done.stderr.partition("(")[2].partition(")")[0] if done.returncode else json.loads(done.stdout or "{}")
 
     return run
@@ -40,8 +61,13 @@ def aws(node: Node, tmp_path: Any) -> Any:
 def test_the_aws_cli_writes_and_reads(aws):
     path = new_path()
     value = new_value(' with "quotes" and ünïcödé')
-    assert aws(f"put-parameter --name {path}/a --type SecureString --value", value) == {"Version": 1, "Tier": "Standard"}
-    assert aws(f"get-parameters-by-path --path {path} --recursive --with-decryption --query Parameters[].Value") == [value]
+    assert aws(f"put-parameter --name {path}/a --type SecureString --value", value) == {
+        "Version": 1,
+        "Tier": "Standard",
+    }
+    assert aws(f"get-parameters-by-path --path {path} --recursive --with-decryption --query Parameters[].Value") == [
+        value
+    ]
 
 
 @LONG
@@ -56,23 +82,44 @@ def test_every_operation_works_from_the_aws_cli(node, aws):
     assert aws(f"put-parameter --name {name} --type SecureString --tags Key=a,Value=1 --value", first)["Version"] == 1
     assert aws(f"put-parameter --name {name} --type SecureString --value", second) == "ParameterAlreadyExists"
     assert aws(f"put-parameter --name {name} --overwrite --value", second)["Version"] == 2
-    assert aws(f"label-parameter-version --name {name} --parameter-version 1 --labels old 1st") == {"InvalidLabels": ["1st"], "ParameterVersion": 1}
+    assert aws(f"label-parameter-version --name {name} --parameter-version 1 --labels old 1st") == {
+        "InvalidLabels": ["1st"],
+        "ParameterVersion": 1,
+    }
     assert aws(f"get-parameter --name {name}:old --with-decryption")["Parameter"]["Value"] == first
-    assert aws(f"get-parameters --names {name} none --with-decryption --query [Parameters[].Value,InvalidParameters]") == [[second], ["none"]]
-    assert aws(f"get-parameter-history --name {name} --with-decryption --page-size 1 --query Parameters[].Value") == [first, second]
-    assert aws(f"unlabel-parameter-version --name {name} --parameter-version 1 --labels old")["RemovedLabels"] == ["old"]
+    assert aws(
+        f"get-parameters --names {name} none --with-decryption --query [Parameters[].Value,InvalidParameters]"
+    ) == [[second], ["none"]]
+    assert aws(f"get-parameter-history --name {name} --with-decryption --page-size 1 --query Parameters[].Value") == [
+        first,
+        second,
+    ]
+    assert aws(f"unlabel-parameter-version --name {name} --parameter-version 1 --labels old")["RemovedLabels"] == [
+        "old"
+    ]
     assert aws(f"get-parameter --name {name}:old") == "ParameterVersionNotFound"
     assert len(aws(f"get-parameters-by-path --path {path} --recursive")["Parameters"]) == 13
-    assert len(aws(f"describe-parameters --parameter-filters Key=Path,Option=Recursive,Values={path}")["Parameters"]) == 13
+    assert (
+        len(aws(f"describe-parameters --parameter-filters Key=Path,Option=Recursive,Values={path}")["Parameters"]) == 13
+    )
     assert aws("describe-parameters --parameter-filters Key=Label,Values=old") == "InvalidFilterKey"
-    assert aws(f"add-tags-to-resource {resource} --tags Key=b,Value=2") == aws(f"remove-tags-from-resource {resource} --tag-keys a") == {}
+    assert (
+        aws(f"add-tags-to-resource {resource} --tags Key=b,Value=2")
+        == aws(f"remove-tags-from-resource {resource} --tag-keys a")
+        == {}
+    )
     assert aws(f"list-tags-for-resource {resource}") == {"TagList": tag_list(b="2")}
-    assert aws(f"delete-parameters --names {path}/more/00 none") == {"DeletedParameters": [f"{path}/more/00"], "InvalidParameters": ["none"]}
+    assert aws(f"delete-parameters --names {path}/more/00 none") == {
+        "DeletedParameters": [f"{path}/more/00"],
+        "InvalidParameters": ["none"],
+    }
     assert [aws(f"delete-parameter --name {name}") for _ in range(2)] == [{}, "ParameterNotFound"]
 
 
 def test_powertools_writes_and_reads_parameters(ssm):
-    parameters = pytest.importorskip("aws_lambda_powertools.utilities.parameters", reason="Powertools needs Python 3.10")
+    parameters = pytest.importorskip(
+        "aws_lambda_powertools.utilities.parameters", reason="Powertools needs Python 3.10"
+    )
     provider = parameters.SSMProvider(boto3_client=ssm)
     path = new_path()
     password = new_value()
@@ -110,22 +157,32 @@ def test_chamber_call_sequence_works(node, ssm):
     def write() -> str:
         return put(ssm, name, Type="SecureString", KeyId=alias, Description=str((read() or ("", 0))[1] + 1))
 
-    assert ssm.get_parameters(Names=["/_chamber/store-config"], WithDecryption=True)["InvalidParameters"] == ["/_chamber/store-config"]
+    assert ssm.get_parameters(Names=["/_chamber/store-config"], WithDecryption=True)["InvalidParameters"] == [
+        "/_chamber/store-config"
+    ]
     assert outcome(write) == "InvalidKeyId"
     node.client(service="kms").create_alias(AliasName=alias, TargetKeyId=make_key(node))
     first = write()
     second = write()
     assert read() == (second, 2)
-    assert [(one["Description"], one["Value"]) for one in history(ssm, name) if one["LastModifiedUser"]] == [("1", first), ("2", second)]
+    assert [(one["Description"], one["Value"]) for one in history(ssm, name) if one["LastModifiedUser"]] == [
+        ("1", first),
+        ("2", second),
+    ]
 
     # The calls behind chamber's `tag write`, `exec` with and without a label, `list-services` and `delete`.
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
     assert tags(ssm, name) == {"team": "blue"}
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["stable"])
     for more, value in [({}, second), ({"ParameterFilters": [where("Label", "stable", option="Equals")]}, first)]:
-        assert [one["Value"] for one in every(ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)] == [value]
+        assert [
+            one["Value"]
+            for one in every(ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)
+        ] == [value]
     for start in ("/", service):
-        listed = every(ssm, "describe_parameters", MaxResults=50, ParameterFilters=[where("Name", start, option="BeginsWith")])
+        listed = every(
+            ssm, "describe_parameters", MaxResults=50, ParameterFilters=[where("Name", start, option="BeginsWith")]
+        )
         assert name in [one["Name"] for one in listed]
     ssm.delete_parameter(Name=name)
     assert read() is None
@@ -168,4 +225,6 @@ def test_answers_echo_the_requested_name_or_arn_for_the_csi_provider(node, ssm):
         ssm.label_parameter_version(Name=name, Labels=["live"])
     for requested in (flat, "/" + flat, deep, arn(node, flat), arn(node, deep)):
         found = ssm.get_parameters(Names=[requested, f"{requested}:1", f"{requested}:live"], WithDecryption=True)
-        assert len(found["Parameters"]) == 3 and all(requested in (one["Name"], one["ARN"]) for one in found["Parameters"])
+        assert len(found["Parameters"]) == 3 and all(
+            requested in (one["Name"], one["ARN"]) for one in found["Parameters"]
+        )

@@ -1,4 +1,5 @@
 """GetParametersByPath and DescribeParameters: paths, filters and pagination."""
+
 from __future__ import annotations
 
 import time
@@ -18,10 +19,14 @@ INVALID = "ValidationException"
 # The maximum number of parameters in the Advanced tier.
 ADVANCED_TIER_MAX = 100_000
 BAD_PATH = (
-    "The parameter doesn't meet the parameter name requirements. The parameter name must begin with a forward slash \"/\". It can't be prefixed "
-    'with \\"aws\\" or \\"ssm\\" (case-insensitive). It must use only letters, numbers, or the following symbols: . (period), - (hyphen), '
-    '_ (underscore). Special characters are not allowed. All sub-paths, if specified, must use the forward slash symbol "/". '
-    "Valid example: /get/parameters2-/by1./path0_.")
+    "The parameter doesn't meet the parameter name requirements. The parameter name must begin "
+    'with a forward slash "/". It can\'t be prefixed '
+    'with \\"aws\\" or \\"ssm\\" (case-insensitive). It must use only letters, numbers, or '
+    "the following symbols: . (period), - (hyphen), "
+    "_ (underscore). Special characters are not allowed. All sub-paths, if specified, "
+    'must use the forward slash symbol "/". '
+    "Valid example: /get/parameters2-/by1./path0_."
+)
 
 
 @pytest.fixture(scope="module")
@@ -49,12 +54,20 @@ def leaf_names(parameters: list[dict]) -> str:
 
 def test_a_path_matches_whole_levels(ssm, root):
     for path, is_recursive, expected in [
-        ("/a", False, "list secure"), ("/a/", False, "list secure"), ("/a", True, "Number list secure"), ("", False, "a"),
-        ("", True, "a Number list secure x"), ("/a/list", True, ""), ("/A", True, ""),
+        ("/a", False, "list secure"),
+        ("/a/", False, "list secure"),
+        ("/a", True, "Number list secure"),
+        ("", False, "a"),
+        ("", True, "a Number list secure x"),
+        ("/a/list", True, ""),
+        ("/A", True, ""),
     ]:
         assert leaf_names(every(ssm, "get_parameters_by_path", Path=root + path, Recursive=is_recursive)) == expected
         option = "Recursive" if is_recursive else None
-        assert leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root + path, option=option)])) == expected
+        assert (
+            leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root + path, option=option)]))
+            == expected
+        )
 
 
 def test_invalid_paths_are_rejected(ssm):
@@ -69,7 +82,11 @@ def test_get_parameters_by_path_applies_filters(ssm, root):
 
     assert leaf_names(found(where("Type", "SecureString", "StringList"))) == "list secure"
     assert leaf_names(found(where("Type", "String", option="BeginsWith"))) == "Number list"
-    assert leaf_names(found(where("KeyId", "alias/aws/ssm"))) == leaf_names(found(where("KeyId", "alias/", option="BeginsWith"))) == "secure"
+    assert (
+        leaf_names(found(where("KeyId", "alias/aws/ssm")))
+        == leaf_names(found(where("KeyId", "alias/", option="BeginsWith")))
+        == "secure"
+    )
     assert leaf_names(found(where("Type", "String"), where("KeyId", "alias/aws/ssm"))) == ""
     assert found(where("tag:team", "nobody")) == found() != []
     [labelled] = found(where("Label", "old"))
@@ -78,17 +95,32 @@ def test_get_parameters_by_path_applies_filters(ssm, root):
 
 def test_describe_parameters_applies_filters(ssm, root):
     for filters, expected in [
-        ([where("Name", f"{root}/a", f"{root}/ab/x")], "a x"), ([where("Name", f"{root}/a/", option="BeginsWith")], "Number list secure"),
-        ([where("Name", "NUMB", option="Contains")], "Number"), ([where("Type", "StringList")], "list"),
-        ([where("KeyId", "alias/aws", option="BeginsWith")], "secure"), ([where("Tier", "Advanced")], "secure"),
-        ([where("DataType", "integer")], "Number"), ([where("DataType", "int", option="BeginsWith")], "Number"),
-        ([where("tag:team")], "list secure"), ([where("tag:team", "blue")], "list"), ([where("tag:team", "blue", option="BeginsWith")], "list"),
-        ([where("tag:team", "blue", "bluegreen"), where("tag:paid", "yes")], "list"), ([where("tag:none")], ""),
+        ([where("Name", f"{root}/a", f"{root}/ab/x")], "a x"),
+        ([where("Name", f"{root}/a/", option="BeginsWith")], "Number list secure"),
+        ([where("Name", "NUMB", option="Contains")], "Number"),
+        ([where("Type", "StringList")], "list"),
+        ([where("KeyId", "alias/aws", option="BeginsWith")], "secure"),
+        ([where("Tier", "Advanced")], "secure"),
+        ([where("DataType", "integer")], "Number"),
+        ([where("DataType", "int", option="BeginsWith")], "Number"),
+        ([where("tag:team")], "list secure"),
+        ([where("tag:team", "blue")], "list"),
+        ([where("tag:team", "blue", option="BeginsWith")], "list"),
+        ([where("tag:team", "blue", "bluegreen"), where("tag:paid", "yes")], "list"),
+        ([where("tag:none")], ""),
     ]:
-        assert leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root, option="Recursive"), *filters])) == expected, filters
+        assert (
+            leaf_names(
+                every(ssm, "describe_parameters", ParameterFilters=[where("Path", root, option="Recursive"), *filters])
+            )
+            == expected
+        ), filters
     legacy_filters = [where("Name", f"{root}/a/")]
     assert leaf_names(every(ssm, "describe_parameters", Filters=legacy_filters)) == "Number list secure"
-    assert leaf_names(every(ssm, "describe_parameters", Filters=[*legacy_filters, where("Type", "SecureString")])) == "secure"
+    assert (
+        leaf_names(every(ssm, "describe_parameters", Filters=[*legacy_filters, where("Type", "SecureString")]))
+        == "secure"
+    )
     assert every(ssm, "describe_parameters", Shared=True) == []
 
 
@@ -100,19 +132,50 @@ def test_invalid_filters_are_rejected(ssm):
     key = "The following filter key is not valid: {}. Valid filter keys include: {}."
     option = "The following filter option is not valid: {}."
     for call, filters, code, text in [
-        (describe, [where("Label", "a")], "InvalidFilterKey", key.format("Label", "[Path, Name, Type, KeyId, Tier, DataType]")),
-        *((by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]")) for name in ("Name", "Tier")),
+        (
+            describe,
+            [where("Label", "a")],
+            "InvalidFilterKey",
+            key.format("Label", "[Path, Name, Type, KeyId, Tier, DataType]"),
+        ),
+        *(
+            (by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]"))
+            for name in ("Name", "Tier")
+        ),
         (by_path, [where("Type", "Str", option="BeginsWith")], "InvalidFilterValue", None),
-        *((call, [where("Type", "String", option="Contains")], "InvalidFilterOption",
-           option.format("Contains") + " Valid options include: [BeginsWith, Equals].") for call in (describe, by_path)),
-        (by_path, [where("Label", "a", option="BeginsWith")], "InvalidFilterOption",
-         option.format("BeginsWith") + " Valid options include: [Equals]."),
-        (describe, [where("Path", "/a", option="Equals")], "InvalidFilterOption",
-         option.format("Equals") + " Valid options include: [Recursive, OneLevel]."),
-        *((describe, filters, [INVALID, "InvalidFilterKey", "InvalidFilterValue"], None) for filters in [
-            [where("Name", "a"), where("Name", "b")], [where("Name")], [where("Type", "Number")], [where("Tier", "Gold")], [where("Colour", "a")],
-            [where("Path", "a")], [where("Name", *map(str, range(51)))],
-        ]),
+        *(
+            (
+                call,
+                [where("Type", "String", option="Contains")],
+                "InvalidFilterOption",
+                option.format("Contains") + " Valid options include: [BeginsWith, Equals].",
+            )
+            for call in (describe, by_path)
+        ),
+        (
+            by_path,
+            [where("Label", "a", option="BeginsWith")],
+            "InvalidFilterOption",
+            option.format("BeginsWith") + " Valid options include: [Equals].",
+        ),
+        (
+            describe,
+            [where("Path", "/a", option="Equals")],
+            "InvalidFilterOption",
+            option.format("Equals") + " Valid options include: [Recursive, OneLevel].",
+        ),
+        *(
+            (describe, filters, [INVALID, "InvalidFilterKey", "InvalidFilterValue"], None)
+            for filters in [
+                [where("Name", "a"), where("Name", "b")],
+                [where("Name")],
+                [where("Type", "Number")],
+                [where("Tier", "Gold")],
+                [where("Colour", "a")],
+                [where("Path", "a")],
+                [where("Name", *map(str, range(51)))],
+            ]
+        ),
     ]:
         with refusal(code, text):
             call(ParameterFilters=filters)
@@ -139,7 +202,9 @@ def test_pages_default_to_ten_and_deletions_cause_no_skips(node, ssm, operation)
 
 def test_invalid_page_tokens_and_sizes_are_rejected(ssm, root):
     for call, members, size_max in [
-        (ssm.get_parameters_by_path, {"Path": root}, 10), (ssm.describe_parameters, {}, 50), (ssm.get_parameter_history, {"Name": f"{root}/a"}, 50),
+        (ssm.get_parameters_by_path, {"Path": root}, 10),
+        (ssm.describe_parameters, {}, 50),
+        (ssm.get_parameter_history, {"Name": f"{root}/a"}, 50),
     ]:
         with refusal("InvalidNextToken", "The following token is invalid: nonsense."):
             call(**members, NextToken="nonsense")
@@ -175,4 +240,6 @@ def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
     # A call must not scan all parameters, whether they are in deeper levels or a filter matches none of them.
     assert store.call("GetParametersByPath", Path="/many") == {"Parameters": []}
     assert median(timed(Path="/many")[0] / timed(Path="/few")[0] for _ in range(50)) < 3
-    assert "NextToken" in store.call("GetParametersByPath", Path="/many", Recursive=True, ParameterFilters=[where("Label", "none")])
+    assert "NextToken" in store.call(
+        "GetParametersByPath", Path="/many", Recursive=True, ParameterFilters=[where("Label", "none")]
+    )

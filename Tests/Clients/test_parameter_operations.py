@@ -1,6 +1,7 @@
 """Operating Parameter Store: encryption at rest, snapshots, key rotation, upgrades, findings, audit sinks, `access
 explain` and the watch API.
 """
+
 from __future__ import annotations
 
 import json
@@ -20,7 +21,20 @@ from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
 from support.node import MARKER, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
-from support.parameters import User, arn, described, every, get, history, new_path, parameter_policy, put, statement, tag_list, tags
+from support.parameters import (
+    User,
+    arn,
+    described,
+    every,
+    get,
+    history,
+    new_path,
+    parameter_policy,
+    put,
+    statement,
+    tag_list,
+    tags,
+)
 from support.release import LEVEL, previous
 from support.waiting import wait_for
 from test_explain import explain
@@ -37,8 +51,13 @@ def sink(tmp_path_factory):
     with receiving(authority) as receiver:
         receiver.willing.set()
         receiver.options = [
-            "--audit-sink", f"https://{receiver.address}/in", "--audit-sink-authorization-file", str(folder / "header"),
-            "--audit-ca-file", str(authority.file)]
+            "--audit-sink",
+            f"https://{receiver.address}/in",
+            "--audit-sink-authorization-file",
+            str(folder / "header"),
+            "--audit-ca-file",
+            str(authority.file),
+        ]
         yield receiver
 
 
@@ -64,7 +83,9 @@ def operate(node: Node, *arguments: object) -> str:
 
 
 def expiration(**delay: float) -> dict:
-    return parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(**delay)).isoformat(timespec="milliseconds"))
+    return parameter_policy(
+        "Expiration", Timestamp=(datetime.now(UTC) + timedelta(**delay)).isoformat(timespec="milliseconds")
+    )
 
 
 def create_sample_parameters(node: Node) -> str:
@@ -72,8 +93,16 @@ def create_sample_parameters(node: Node) -> str:
     ssm = node.client(service="ssm")
     path = new_path()
     kinds: dict[str, dict] = {
-        "plain": {}, "list": {"Type": "StringList"}, "secure": {"Type": "SecureString"}, "long" * 200: {},
-        "keyed": {"Type": "SecureString", "KeyId": make_key(node), "Tier": "Advanced", "Policies": json.dumps([expiration(days=400)])},
+        "plain": {},
+        "list": {"Type": "StringList"},
+        "secure": {"Type": "SecureString"},
+        "long" * 200: {},
+        "keyed": {
+            "Type": "SecureString",
+            "KeyId": make_key(node),
+            "Tier": "Advanced",
+            "Policies": json.dumps([expiration(days=400)]),
+        },
     }
     for name, members in kinds.items():
         put(ssm, f"{path}/{name}", Tags=tag_list(team=MARKER), **members)
@@ -101,7 +130,11 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
     assert "destroyed the old ones" in operate(node, "operator", "rotate-keys")
     assert dump_parameters(node, path) == expected
     operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
-    stored = [file for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log) if file.is_file() and "audit" not in file.parts]
+    stored = [
+        file
+        for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log)
+        if file.is_file() and "audit" not in file.parts
+    ]
     assert len(stored) > 5 and not [file for file in stored if MARKER.encode() in file.read_bytes()]
 
     seal_key = shutil.copy(node.data / "seal.key", tmp_path / "seal.key")
@@ -110,9 +143,15 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
     try:
         operate(restored, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", seal_key)
         assert dump_parameters(restored.start(), path) == expected
-        counts = [{name: count for name, count in metrics(one).items() if name.startswith("conclave_parameters")} for one in (node, restored)]
+        counts = [
+            {name: count for name, count in metrics(one).items() if name.startswith("conclave_parameters")}
+            for one in (node, restored)
+        ]
         assert counts[0] == counts[1] and counts[0]['conclave_parameters{tier="Advanced"}'] >= 1
-        assert restored.client(service="ssm").put_parameter(Name=f"{path}/plain", Value="v", Overwrite=True)["Version"] == 4
+        assert (
+            restored.client(service="ssm").put_parameter(Name=f"{path}/plain", Value="v", Overwrite=True)["Version"]
+            == 4
+        )
     finally:
         restored.end()
 
@@ -121,7 +160,12 @@ def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node,
     warned = new_path()
     expiring = new_path()
     put(ssm, expiring, Tier="Advanced", Policies=json.dumps([expiration(seconds=4)]))
-    put(ssm, warned, Tier="Advanced", Policies=json.dumps([expiration(days=1), parameter_policy("ExpirationNotification", Before="2", Unit="Days")]))
+    put(
+        ssm,
+        warned,
+        Tier="Advanced",
+        Policies=json.dumps([expiration(days=1), parameter_policy("ExpirationNotification", Before="2", Unit="Days")]),
+    )
     ssm.label_parameter_version(Name=warned, Labels=["stable"])
     finding = findings.wait_for_finding(node, "parameter-expires-soon", arn(node, warned), confidential=True)
     assert (finding["severity"], finding["resource"]) == ("warning", arn(node, warned))
@@ -141,14 +185,20 @@ def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node,
     ssm.delete_parameter(Name=warned)
 
     def events(name: str) -> list[str]:
-        details = [line["detail"] for line in sink.posted if line.get("source") == "aws.ssm" and line["resources"] == [arn(node, name)]]
+        details = [
+            line["detail"]
+            for line in sink.posted
+            if line.get("source") == "aws.ssm" and line["resources"] == [arn(node, name)]
+        ]
         assert all(name in (detail.get("name"), detail.get("parameter-name")) for detail in details)
         return sorted(detail.get("operation") or detail["policy-type"] for detail in details)
 
     wait_for(lambda: len(events(warned)) >= 5 and len(events(expiring)) >= 3, 60, "the events", every=0.2)
     assert events(warned) == ["Create", "Delete", "ExpirationNotification", "LabelParameterVersion", "Update"]
     assert events(expiring) == ["Create", "Delete", "Expiration"]
-    wait_for(lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5)
+    wait_for(
+        lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5
+    )
 
 
 @LONG
@@ -158,7 +208,12 @@ def test_imminent_expiration_raises_a_finding_without_a_notification_policy(node
     put(ssm, distant, Tier="Advanced", Policies=json.dumps([expiration(days=1)]))
     # The finding appears in the last quarter of the version's lifetime.
     put(ssm, soon, Tier="Advanced", Policies=json.dumps([expiration(seconds=20)]))
-    [finding] = wait_for(lambda: findings.shown(node, "parameter-expires-soon", arn(node, soon)), findings.SECONDS, "the finding", every=0.5)
+    [finding] = wait_for(
+        lambda: findings.shown(node, "parameter-expires-soon", arn(node, soon)),
+        findings.SECONDS,
+        "the finding",
+        every=0.5,
+    )
     assert finding["severity"] == "warning" and "will be deleted at" in finding["text"]
     assert not findings.shown(node, "parameter-expires-soon", arn(node, distant))
     ssm.delete_parameters(Names=[soon, distant])
@@ -183,9 +238,16 @@ def test_audit_search_finds_a_parameter_by_name(node, ssm):
     for name in (f"{path}/a", f"{path}/ab"):
         put(ssm, name)
         get(ssm, name)
-    wait_for(lambda: len(records(node, "--secret", f"ssm:{path}/*", "--action", "GetParameter")) == 2, 60, "both reads", every=0.3)
+    wait_for(
+        lambda: len(records(node, "--secret", f"ssm:{path}/*", "--action", "GetParameter")) == 2,
+        60,
+        "both reads",
+        every=0.3,
+    )
     assert len(records(node, "--secret", f"ssm:{path}/a", "--action", "GetParameter")) == 1
-    found = node.client(service="cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": f"{path}/a"}])
+    found = node.client(service="cloudtrail").lookup_events(
+        LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": f"{path}/a"}]
+    )
     assert [event["EventName"] for event in found["Events"]].count("GetParameter") == 1
     assert "write ssm: before its name" in operate(node, "audit", "search", "--secret", f"{path}/a")
 
@@ -204,15 +266,24 @@ def test_secret_only_commands_give_a_hint_for_parameters(node):
 def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
     path = new_path()
     secret = new_name()
-    reader = User(node, statement("Allow", "GetParametersByPath", arn(node, path)), statement("Deny", "GetParameter", arn(node, f"{path}/hidden")))
-    key = {"AccessKeyId": reader.variables["AWS_ACCESS_KEY_ID"], "SecretAccessKey": reader.variables["AWS_SECRET_ACCESS_KEY"]}
+    reader = User(
+        node,
+        statement("Allow", "GetParametersByPath", arn(node, path)),
+        statement("Deny", "GetParameter", arn(node, f"{path}/hidden")),
+    )
+    key = {
+        "AccessKeyId": reader.variables["AWS_ACCESS_KEY_ID"],
+        "SecretAccessKey": reader.variables["AWS_SECRET_ACCESS_KEY"],
+    }
     root = Watcher(node, SecretIds=[secret], ParameterPaths=[path], ParameterNames=[f"{path}-beside"])
     limited = Watcher(node, Identity(node, reader.arn, key), ParameterPaths=["/"])
     with limited.begin() as connection:
         for name in ("/hidden", "-beside", "-other", "/deep/one"):
             put(ssm, path + name)
         answer = connection.read_answer()
-    assert limited.take(answer) == [] and [change["Name"] for change in answer.json["ParameterChanges"]] == [f"{path}/deep/one"]
+    assert limited.take(answer) == [] and [change["Name"] for change in answer.json["ParameterChanges"]] == [
+        f"{path}/deep/one"
+    ]
 
     node.client().create_secret(Name=secret, SecretString="x")
     ssm.label_parameter_version(Name=f"{path}/deep/one", Labels=["stable"])
@@ -224,10 +295,16 @@ def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
     node.start(same_port=True)
     answer = root.ask()
     assert [change["Name"] for change in root.take(answer)] == [secret]
-    assert [(change["Name"].removeprefix(path), change.get("Version"), change.get("Deleted")) for change in answer.json["ParameterChanges"]] == [
-        ("-beside", 1, None), ("/deep/one", 1, None), ("/hidden", None, True)]
+    assert [
+        (change["Name"].removeprefix(path), change.get("Version"), change.get("Deleted"))
+        for change in answer.json["ParameterChanges"]
+    ] == [("-beside", 1, None), ("/deep/one", 1, None), ("/hidden", None, True)]
     assert "ParameterChanges" not in root.ask().json
-    for members in ({"ParameterNames": [f"{path}:1"]}, {"ParameterNames": ["/aws/reference/secretsmanager/a"]}, {"ParameterPaths": ["a"]}):
+    for members in (
+        {"ParameterNames": [f"{path}:1"]},
+        {"ParameterNames": ["/aws/reference/secretsmanager/a"]},
+        {"ParameterPaths": ["a"]},
+    ):
         assert root.ask(**members).code == "InvalidParameterException"
 
 
@@ -254,7 +331,12 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
         assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and every(ssm, "describe_parameters") == []
         assert get(ssm, "/aws/reference/secretsmanager/kept")["Value"] == "value"
         other = upgrade(second)
-        wait_for(lambda: all(read_status(node.data)["level"] == LEVEL for node in cluster.nodes), START_SECONDS, "the upgrade to end", every=0.2)
+        wait_for(
+            lambda: all(read_status(node.data)["level"] == LEVEL for node in cluster.nodes),
+            START_SECONDS,
+            "the upgrade to end",
+            every=0.2,
+        )
         for writer, reader in ((ssm, other), (other, ssm)):
             assert put(writer, name, Type="SecureString") == get(reader, name)["Value"]
     finally:

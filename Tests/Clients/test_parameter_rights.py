@@ -1,4 +1,5 @@
 """IAM actions, resources and condition keys of Parameter Store, and the KMS permissions that a SecureString needs."""
+
 from __future__ import annotations
 
 import json
@@ -50,11 +51,16 @@ def test_each_operation_needs_the_action_of_the_same_name(node, ssm, name):
     user = User(node, *(statement("Allow", action, arn(node, f"{name}/{action}")) for action in calls_by_action(name)))
     for action in calls_by_action(name):
         put(ssm, f"{name}/{action}")
-        allowed = [one for one, (method, members) in calls_by_action(f"{name}/{action}").items() if outcome(getattr(user.ssm, method), **members) != DENIED]
+        allowed = [
+            one
+            for one, (method, members) in calls_by_action(f"{name}/{action}").items()
+            if outcome(getattr(user.ssm, method), **members) != DENIED
+        ]
         assert allowed == [action]
     with refusal(
         DENIED,
-        f"User: {user.arn} is not authorized to perform: ssm:GetParameter on resource: {arn(node, name)} because no identity-based policy allows "
+        f"User: {user.arn} is not authorized to perform: ssm:GetParameter on resource: "
+        f"{arn(node, name)} because no identity-based policy allows "
         "the ssm:GetParameter action",
     ):
         get(user.ssm, name)
@@ -76,16 +82,34 @@ def test_writes_supply_their_condition_keys(node, name):
         return outcome(user.ssm.put_parameter, Name=f"{name}/{leaf}", Type="String", Value="x", **members)
 
     writing = statement("Allow", "PutParameter")
-    restricted = User(node, writing, *(statement("Deny", "PutParameter", StringEquals={key: "true"}) for key in ("ssm:Overwrite", "ssm:Policies")))
-    policies = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")])}
-    assert [try_put(restricted, "a"), try_put(restricted, "a", Overwrite=True), try_put(restricted, "b", **policies)] == ["ok", DENIED, DENIED]
+    restricted = User(
+        node,
+        writing,
+        *(statement("Deny", "PutParameter", StringEquals={key: "true"}) for key in ("ssm:Overwrite", "ssm:Policies")),
+    )
+    policies = {
+        "Tier": "Advanced",
+        "Policies": json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")]),
+    }
+    assert [
+        try_put(restricted, "a"),
+        try_put(restricted, "a", Overwrite=True),
+        try_put(restricted, "b", **policies),
+    ] == ["ok", DENIED, DENIED]
     assert try_put(restricted, "b", Tags=tag_list(team="blue")) == DENIED
-    condition = {"StringEquals": {"aws:RequestTag/team": "blue"}, "ForAllValues:StringEquals": {"aws:TagKeys": ["team"]}}
+    condition = {
+        "StringEquals": {"aws:RequestTag/team": "blue"},
+        "ForAllValues:StringEquals": {"aws:TagKeys": ["team"]},
+    }
     tagging = User(node, statement("Allow", "PutParameter AddTagsToResource", **condition))
     attempts = [tag_list(team="red"), tag_list(team="blue", more="x"), tag_list(team="blue")]
     assert [try_put(tagging, "b", Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
     resource = {"ResourceType": "Parameter", "ResourceId": f"{name}/b"}
-    assert [outcome(tagging.ssm.add_tags_to_resource, **resource, Tags=one) for one in attempts] == [DENIED, DENIED, "ok"]
+    assert [outcome(tagging.ssm.add_tags_to_resource, **resource, Tags=one) for one in attempts] == [
+        DENIED,
+        DENIED,
+        "ok",
+    ]
 
 
 def test_one_denied_name_fails_the_whole_batch(node, ssm, name):
@@ -93,7 +117,10 @@ def test_one_denied_name_fails_the_whole_batch(node, ssm, name):
     for one in names:
         put(ssm, one)
     user = User(node, statement("Allow", "*", arn(node, names[0])))
-    assert [outcome(call, Names=names) for call in (user.ssm.get_parameters, user.ssm.delete_parameters)] == [DENIED, DENIED]
+    assert [outcome(call, Names=names) for call in (user.ssm.get_parameters, user.ssm.delete_parameters)] == [
+        DENIED,
+        DENIED,
+    ]
     assert ssm.get_parameters(Names=names)["InvalidParameters"] == []
 
 
@@ -102,21 +129,35 @@ def test_get_by_path_authorizes_the_path_and_omits_denied_parameters(node, ssm, 
         put(ssm, f"{name}/{leaf}")
 
     def found(user: User) -> list[str]:
-        return [one["Name"].removeprefix(name + "/") for one in every(user.ssm, "get_parameters_by_path", Path=name, Recursive=True, MaxResults=1)]
+        return [
+            one["Name"].removeprefix(name + "/")
+            for one in every(user.ssm, "get_parameters_by_path", Path=name, Recursive=True, MaxResults=1)
+        ]
 
     by_path = statement("Allow", "GetParametersByPath", arn(node, name))
     assert found(User(node, by_path)) == ["a", "deep/b", "hidden"]
     for action in ("GetParametersByPath", "GetParameter", "GetParameters"):
         assert found(User(node, by_path, statement("Deny", action, arn(node, f"{name}/hidden")))) == ["a", "deep/b"]
-    non_recursive = User(node, by_path, statement("Deny", "GetParametersByPath", StringEquals={"ssm:Recursive": "true"}))
+    non_recursive = User(
+        node, by_path, statement("Deny", "GetParametersByPath", StringEquals={"ssm:Recursive": "true"})
+    )
     requests = [{"Path": name}, {"Path": name, "Recursive": True}, {"Path": "/"}]
-    assert [outcome(non_recursive.ssm.get_parameters_by_path, **members) for members in requests] == ["ok", DENIED, DENIED]
+    assert [outcome(non_recursive.ssm.get_parameters_by_path, **members) for members in requests] == [
+        "ok",
+        DENIED,
+        DENIED,
+    ]
 
 
 def test_describe_needs_permission_on_all_resources(node, ssm, name):
     put(ssm, name)
     filters = {"ParameterFilters": [where("Name", name)]}
-    assert outcome(User(node, statement("Allow", "DescribeParameters", arn(node, name))).ssm.describe_parameters, **filters) == DENIED
+    assert (
+        outcome(
+            User(node, statement("Allow", "DescribeParameters", arn(node, name))).ssm.describe_parameters, **filters
+        )
+        == DENIED
+    )
     assert len(every(User(node, statement("Allow", "DescribeParameters")).ssm, "describe_parameters", **filters)) == 1
 
 
@@ -134,19 +175,31 @@ def test_only_a_customer_managed_key_needs_kms_permissions(node, name, tier, act
     key = make_key(node)
     secure = {"Type": "SecureString", "Tier": tier}
     everything = statement("Allow", "*")
-    condition = {"kms:ViaService": f"ssm.{node.region}.amazonaws.com", "kms:EncryptionContext:PARAMETER_ARN": arn(node, name)}
+    condition = {
+        "kms:ViaService": f"ssm.{node.region}.amazonaws.com",
+        "kms:EncryptionContext:PARAMETER_ARN": arn(node, name),
+    }
     plain, writer, reader = (
         User(node, everything, *(statement("Allow", one, key, StringEquals=condition) for one in actions)).ssm
-        for actions in ([], [action], ["kms:Decrypt"]))
+        for actions in ([], [action], ["kms:Decrypt"])
+    )
     assert put(plain, name, **secure) == get(plain, name)["Value"]
     with refusal(DENIED, containing=[action]):
         put(reader, name, KeyId=key, **secure)
     assert put(writer, name, KeyId=key, **secure) == get(reader, name)["Value"]
     assert plain.get_parameter(Name=name)["Parameter"]["Version"] == 2
     for method, members in [
-        ("get_parameter", {"Name": name}), ("get_parameters", {"Names": [name]}), ("get_parameter_history", {"Name": name}),
+        ("get_parameter", {"Name": name}),
+        ("get_parameters", {"Names": [name]}),
+        ("get_parameter_history", {"Name": name}),
     ]:
-        with refusal(DENIED, containing=["kms:Decrypt", "(Service: AWSKMS; Status Code: 400; Error Code: AccessDeniedException; Request ID: "]):
+        with refusal(
+            DENIED,
+            containing=[
+                "kms:Decrypt",
+                "(Service: AWSKMS; Status Code: 400; Error Code: AccessDeniedException; Request ID: ",
+            ],
+        ):
             getattr(writer, method)(**members, WithDecryption=True)
     put(plain, f"{name}/below", **secure)
     put(node.client(service="ssm"), f"{name}/below", KeyId=key, **secure)
@@ -155,22 +208,39 @@ def test_only_a_customer_managed_key_needs_kms_permissions(node, name, tier, act
 
 @pytest.mark.parametrize("denied", ["Delete*", "DeleteParameter", "DeleteParameters"])
 def test_deny_on_delete_blocks_an_expiration_policy(node, ssm, name, denied):
-    expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
+    expires = {
+        "Tier": "Advanced",
+        "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")]),
+    }
     writer = User(node, statement("Allow", "PutParameter"), statement("Deny", denied, arn(node, f"{name}/kept*"))).ssm
     put(writer, f"{name}/kept")
     for leaf in ("kept", "kept-new"):
-        with refusal(DENIED, containing=["ssm:DeleteParameter", "explicit deny", "An Expiration policy would delete the parameter."]):
+        with refusal(
+            DENIED,
+            containing=["ssm:DeleteParameter", "explicit deny", "An Expiration policy would delete the parameter."],
+        ):
             put(writer, f"{name}/{leaf}", **expires)
-    put(writer, f"{name}/kept", Tier="Advanced", Policies=json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")]))
+    put(
+        writer,
+        f"{name}/kept",
+        Tier="Advanced",
+        Policies=json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Days")]),
+    )
     # An Expiration policy needs no explicit permission to delete, and a write that only inherits the policy is allowed.
     put(writer, f"{name}/other", **expires)
     put(ssm, f"{name}/kept", **expires)
     put(writer, f"{name}/kept")
-    assert [(one["Name"], one["Version"]) for one in every(ssm, "get_parameters_by_path", Path=name)] == [(f"{name}/kept", 4), (f"{name}/other", 1)]
+    assert [(one["Name"], one["Version"]) for one in every(ssm, "get_parameters_by_path", Path=name)] == [
+        (f"{name}/kept", 4),
+        (f"{name}/other", 1),
+    ]
 
 
 def test_tag_based_deny_on_delete_blocks_an_expiration_policy(node, ssm, name):
-    expires = {"Tier": "Advanced", "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")])}
+    expires = {
+        "Tier": "Advanced",
+        "Policies": json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")]),
+    }
     deny = statement("Deny", "Delete*", StringEquals={"aws:ResourceTag/keep": "yes"})
     writer = User(node, statement("Allow", "PutParameter AddTagsToResource"), deny).ssm
     put(ssm, name, Tags=tag_list(keep="yes"))

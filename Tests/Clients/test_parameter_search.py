@@ -1,4 +1,5 @@
 """SearchParameters: folders, substring matches, and results limited to what other operations would show the caller."""
+
 from __future__ import annotations
 
 import json
@@ -19,7 +20,12 @@ NAMES = ["/app/db/host", "/app/db/password", "/app/Stripe-key", "/app-old/stripe
 def path(node: Node) -> str:
     made = new_path()
     for name in NAMES:
-        put(node.client(service="ssm"), made + name, Description="about", Tags=tag_list(team="blue" if "/db/" in name else "red"))
+        put(
+            node.client(service="ssm"),
+            made + name,
+            Description="about",
+            Tags=tag_list(team="blue" if "/db/" in name else "red"),
+        )
     return made
 
 
@@ -61,14 +67,23 @@ def test_each_caller_sees_what_other_calls_would_show(node: Node, path: str) -> 
         ([statement("Allow", "DescribeParameters")], ["/app-old/ 1", "/app/ 3", "/top"]),
         ([statement("Allow", "GetParameter", f"{app}/*")], ["/app/ 3"]),
         ([statement("Allow", "GetParametersByPath", app), statement("Deny", "GetParameter", password)], ["/app/ 2"]),
-        ([statement("Allow", "GetParameters", StringEquals={"aws:ResourceTag/team": "red"})], ["/app-old/ 1", "/app/ 1", "/top"]),
+        (
+            [statement("Allow", "GetParameters", StringEquals={"aws:ResourceTag/team": "red"})],
+            ["/app-old/ 1", "/app/ 1", "/top"],
+        ),
     ]:
-        assert names(search(node, User(node, *statements), Prefix=f"{path}/", Folders=True), path) == expected, statements
+        assert names(search(node, User(node, *statements), Prefix=f"{path}/", Folders=True), path) == expected, (
+            statements
+        )
 
 
-@pytest.mark.parametrize("actions, more", [("", set()), ("GetParameterHistory", {"Description"}), ("ListTagsForResource", {"Tags"})])
+@pytest.mark.parametrize(
+    "actions, more", [("", set()), ("GetParameterHistory", {"Description"}), ("ListTagsForResource", {"Tags"})]
+)
 def test_details_and_tags_need_their_own_permissions(node: Node, path: str, actions: str, more: set) -> None:
-    [entry] = search(node, User(node, statement("Allow", f"GetParameter {actions}")), Prefix=f"{path}/top")["Parameters"]
+    [entry] = search(node, User(node, statement("Allow", f"GetParameter {actions}")), Prefix=f"{path}/top")[
+        "Parameters"
+    ]
     assert set(entry) & {"Description", "Tags"} == more and ("LastModifiedUser" in entry) == ("Description" in more)
 
 
@@ -85,4 +100,9 @@ def test_only_an_explicit_deny_blocks_the_search(node: Node, action: str) -> Non
     refusal = search(node, denied)
     assert refusal["__type"] == "AccessDeniedException" and action in refusal["Message"]
     for who, decision in (denied, "explicit_deny"), (User(node, statement("Allow", "PutParameter")), "allowed"):
-        assert search(node, call="ExplainAccess", principal=who.arn, action="conclave:SearchParameters", resource="*")["decision"] == decision
+        assert (
+            search(node, call="ExplainAccess", principal=who.arn, action="conclave:SearchParameters", resource="*")[
+                "decision"
+            ]
+            == decision
+        )

@@ -1,4 +1,5 @@
 """Reading secrets through Parameter Store's /aws/reference/secretsmanager/ names, as many tools do."""
+
 from __future__ import annotations
 
 import json
@@ -25,10 +26,20 @@ def test_secret_is_readable_as_a_parameter(sm: Any, ssm: Any) -> None:
     made = sm.create_secret(Name=name, SecretString=value)
     parameter = ssm.get_parameter(Name=PREFIX + name, WithDecryption=True)["Parameter"]
     assert (parameter["Name"], parameter["ARN"], parameter["Type"], parameter["Value"], parameter["Version"]) == (
-        PREFIX + name, made["ARN"], "SecureString", value, 0)
+        PREFIX + name,
+        made["ARN"],
+        "SecureString",
+        value,
+        0,
+    )
     source = json.loads(parameter["SourceResult"])
     assert (source["ARN"], source["name"], source["versionId"], source["secretString"], source["versionStages"]) == (
-        made["ARN"], name, made["VersionId"], value, ["AWSCURRENT"])
+        made["ARN"],
+        name,
+        made["VersionId"],
+        value,
+        ["AWSCURRENT"],
+    )
 
 
 def test_selector_picks_a_label_or_version_of_the_secret(sm: Any, ssm: Any) -> None:
@@ -53,7 +64,12 @@ def test_selector_picks_a_label_or_version_of_the_secret(sm: Any, ssm: Any) -> N
     [
         ("/an/ordinary/one", True, "ParameterNotFound", ""),
         (PREFIX + "missing", True, "ParameterNotFound", "Secrets Manager can't find the specified secret."),
-        (PREFIX + "missing", False, "ValidationException", "WithDecryption flag must be True for retrieving a Secret Manager secret."),
+        (
+            PREFIX + "missing",
+            False,
+            "ValidationException",
+            "WithDecryption flag must be True for retrieving a Secret Manager secret.",
+        ),
     ],
 )
 def test_invalid_references_get_aws_errors(ssm: Any, name: str, decrypts: bool, code: str, text: str) -> None:

@@ -1,4 +1,5 @@
 """Parameters in `conclave run`, templates, the agent, `conclave secret get` and `conclave secret watch`."""
+
 from __future__ import annotations
 
 import json
@@ -52,11 +53,20 @@ def test_run_accepts_every_reference_form_together_with_a_secret(node, ssm, path
     password = new_value()
     put(ssm, flat, Value=json.dumps({"db-password": password, "port": 5432}))
     references = {
-        "NEW": (f"ssm:{path}/a", new), "FIRST": (f"ssm:{path}/a:1", old), "OLD": (f"ssm:{path}/a:old", old), "ECS": (arn(node, f"{path}/a"), new),
-        "PINNED": (arn(node, f"{path}/a:1"), old), "MEMBER": (f"ssm:/{flat}:1#port", "5432"), "SECRET": (secret["Name"], value),
+        "NEW": (f"ssm:{path}/a", new),
+        "FIRST": (f"ssm:{path}/a:1", old),
+        "OLD": (f"ssm:{path}/a:old", old),
+        "ECS": (arn(node, f"{path}/a"), new),
+        "PINNED": (arn(node, f"{path}/a:1"), old),
+        "MEMBER": (f"ssm:/{flat}:1#port", "5432"),
+        "SECRET": (secret["Name"], value),
     }
-    found = run_environment(node, *(f"--env={variable}={text}" for variable, (text, _) in references.items()), "--secret", f"ssm:{flat}")
-    assert {variable: found[variable] for variable in references} == {variable: expected for variable, (_, expected) in references.items()}
+    found = run_environment(
+        node, *(f"--env={variable}={text}" for variable, (text, _) in references.items()), "--secret", f"ssm:{flat}"
+    )
+    assert {variable: found[variable] for variable in references} == {
+        variable: expected for variable, (_, expected) in references.items()
+    }
     assert (found["DB_PASSWORD"], found["PORT"]) == (password, "5432")
 
 
@@ -67,16 +77,25 @@ def test_run_prefix_needs_permission_only_on_that_path(node, ssm, path):
     put(ssm, f"{path}x/outside")
     user = User(node, statement("Allow", "GetParametersByPath", arn(node, path)))
     found = run_environment(node, "--prefix", f"ssm:{path}/", **user.variables)
-    assert (found["MAIL_API_KEY"], found["N0"], found["N11"]) == (key, "v", "v") and not {"LD_PRELOAD", "OUTSIDE"} & found.keys()
+    assert (found["MAIL_API_KEY"], found["N0"], found["N11"]) == (key, "v", "v") and not {
+        "LD_PRELOAD",
+        "OUTSIDE",
+    } & found.keys()
 
 
 def test_run_does_not_start_without_its_parameters(node, ssm, path):
     put(ssm, f"{path}/a")
     for option, words in [
-        (f"--env=A=ssm:{path}/none", f"cannot read the parameter '{path}/none': the cluster refuses: ParameterNotFound"),
-        (f"--env=A=ssm:{path}/a:9", "could not find version 9"), (f"--env=A=ssm:{path}/a#x", f"the parameter '{path}/a' has no members"),
-        ("--env=A=ssm:prod/a", "begins with a slash"), ("--env=A=ssm:/aws/reference/secretsmanager/a", "stands for a secret"),
-        (f"--prefix=ssm:{path}/none/", "found no parameter below"), ("--prefix=ssm:prod/", "is not a path of parameters"),
+        (
+            f"--env=A=ssm:{path}/none",
+            f"cannot read the parameter '{path}/none': the cluster refuses: ParameterNotFound",
+        ),
+        (f"--env=A=ssm:{path}/a:9", "could not find version 9"),
+        (f"--env=A=ssm:{path}/a#x", f"the parameter '{path}/a' has no members"),
+        ("--env=A=ssm:prod/a", "begins with a slash"),
+        ("--env=A=ssm:/aws/reference/secretsmanager/a", "stands for a secret"),
+        (f"--prefix=ssm:{path}/none/", "found no parameter below"),
+        ("--prefix=ssm:prod/", "is not a path of parameters"),
     ]:
         done = run_command(node, "run", option, "--", "echo", "started")
         assert done.returncode == 125 and words in refusal(done)
@@ -103,11 +122,16 @@ def test_templates_accept_cloudformation_syntax_and_check_the_parameter_type(nod
     put(ssm, f"{path}/plain", Value='{"host": "old"}')
     put(ssm, f"{path}/plain", Value="it's")
     password = put(ssm, f"{path}/secure", Type="SecureString")
-    text = "{{resolve:ssm:PATH/plain}} {{resolve:ssm-secure:PATH/secure:1|json}} {{ ssm:PATH/plain:1#host }} {{ssm:PATH/secure}} {{\\ssm:x}}"
+    text = (
+        "{{resolve:ssm:PATH/plain}} {{resolve:ssm-secure:PATH/secure:1|json}} {{ "
+        "ssm:PATH/plain:1#host }} {{ssm:PATH/secure}} {{\\ssm:x}}"
+    )
     assert render(text).stdout == f'it\'s "{password}" old {password} ' + "{{ssm:x}}"
     for text, words in [
-        ("{{resolve:ssm:PATH/secure}}", "is a SecureString; use 'resolve:ssm-secure:'"), ("{{resolve:ssm-secure:PATH/plain}}", "use 'resolve:ssm:'"),
-        ("{{ssm:PATH/none}}", "ParameterNotFound"), ("{{ssm-secure:PATH/secure}}", "begins with neither"),
+        ("{{resolve:ssm:PATH/secure}}", "is a SecureString; use 'resolve:ssm-secure:'"),
+        ("{{resolve:ssm-secure:PATH/plain}}", "use 'resolve:ssm:'"),
+        ("{{ssm:PATH/none}}", "ParameterNotFound"),
+        ("{{ssm-secure:PATH/secure}}", "begins with neither"),
         ("{{ssm:PATH/a:1:2}}", "one version or label"),
     ]:
         assert words in (error := refusal(render("\n" + text))) and "line 2" in error
@@ -115,7 +139,11 @@ def test_templates_accept_cloudformation_syntax_and_check_the_parameter_type(nod
 
 def test_agent_follows_new_values_moved_labels_and_new_parameters(node, ssm, path, tmp_path, watch):
     def wait_for_content(file: str, text: str) -> None:
-        wait_for(lambda: (tmp_path / file).exists() and (tmp_path / file).read_text() == text, 30, f"the new content of '{file}'")
+        wait_for(
+            lambda: (tmp_path / file).exists() and (tmp_path / file).read_text() == text,
+            30,
+            f"the new content of '{file}'",
+        )
 
     flat = new_level()
     first = put(ssm, path, Type="SecureString")
@@ -141,14 +169,22 @@ def test_watch_reports_parameters_and_secrets_under_names_that_get_accepts(node,
     value = put(ssm, f"{path}/deep/a", Type="SecureString")
     [event] = running.events(1)
     assert event.pop("time") and event == {
-        "event": "changed", "name": f"ssm:{path}/deep/a", "arn": arn(node, f"{path}/deep/a"), "version_id": "1", "labels": {}}
+        "event": "changed",
+        "name": f"ssm:{path}/deep/a",
+        "arn": arn(node, f"{path}/deep/a"),
+        "version_id": "1",
+        "labels": {},
+    }
     assert run_command(node, "secret", "get", event["name"]).stdout == value
-    for count, (change, expected) in enumerate([
-        (lambda: ssm.label_parameter_version(Name=f"{path}/deep/a", Labels=["live"]), {"labels": {"live": "1"}}),
-        (lambda: put(ssm, flat), {"name": f"ssm:{flat}"}),
-        (lambda: sm.create_secret(Name=name, SecretString=new_value()), {"name": name}),
-        (lambda: ssm.delete_parameter(Name=flat), {"name": f"ssm:{flat}", "event": "deleted"}),
-    ], start=2):
+    for count, (change, expected) in enumerate(
+        [
+            (lambda: ssm.label_parameter_version(Name=f"{path}/deep/a", Labels=["live"]), {"labels": {"live": "1"}}),
+            (lambda: put(ssm, flat), {"name": f"ssm:{flat}"}),
+            (lambda: sm.create_secret(Name=name, SecretString=new_value()), {"name": name}),
+            (lambda: ssm.delete_parameter(Name=flat), {"name": f"ssm:{flat}", "event": "deleted"}),
+        ],
+        start=2,
+    ):
         change()
         assert running.events(count)[-1].items() >= expected.items()
     assert MARKER not in running.output.read_text()

@@ -1,5 +1,7 @@
-"""Parameter Store writes: PutParameter, deletions, labels, tags and policies. Error messages must match AWS's exactly.
+"""Parameter Store writes: PutParameter, deletions, labels, tags and policies. Error messages must match AWS's
+exactly.
 """
+
 from __future__ import annotations
 
 import json
@@ -13,7 +15,21 @@ import pytest
 from support.keys import outcome
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
-from support.parameters import RawSSM, User, arn, described, get, history, new_level, new_path, parameter_policy, put, statement, tag_list, tags
+from support.parameters import (
+    RawSSM,
+    User,
+    arn,
+    described,
+    get,
+    history,
+    new_level,
+    new_path,
+    parameter_policy,
+    put,
+    statement,
+    tag_list,
+    tags,
+)
 from support.refusals import refusal, too_long, too_short, violation
 from support.waiting import wait_for
 
@@ -21,10 +37,15 @@ pytestmark = pytest.mark.about("parameterstore")
 
 INVALID = "ValidationException"
 BAD_NAME = (
-    "Parameter name: can't be prefixed with \"ssm\" (case-insensitive). If formed as a path, it can consist of sub-paths divided by slash symbol; "
-    "each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_")
-RESERVED = "Parameter name: can't be prefixed with \"aws\" or \"ssm\" (case-insensitive)."
-AWS_DOCS_SUFFIX = " For more information, see https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
+    'Parameter name: can\'t be prefixed with "ssm" (case-insensitive). If formed as a path, it can '
+    "consist of sub-paths divided by slash symbol; "
+    "each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_"
+)
+RESERVED = 'Parameter name: can\'t be prefixed with "aws" or "ssm" (case-insensitive).'
+AWS_DOCS_SUFFIX = (
+    " For more information, see "
+    "https://docs.aws.amazon.com/systems-manager/latest/userguide/parameter-store-advanced-parameters.html"
+)
 NO_CHANGE_POLICY = parameter_policy("NoChangeNotification", After="20", Unit="Days")
 EXPIRATION_POLICY = parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")
 TOO_MANY_POLICIES = "Number of policies attached to a parameter cannot exceed 10"
@@ -52,7 +73,14 @@ def test_value_round_trips_unchanged(node, ssm, name, kind):
     assert (made["Version"], made["Tier"]) == (1, "Standard")
     found = get(ssm, name)
     assert abs(found.pop("LastModifiedDate").timestamp() - time.time()) < 60
-    assert found == {"Name": name, "Type": kind, "Value": value, "Version": 1, "ARN": arn(node, name), "DataType": "text"}
+    assert found == {
+        "Name": name,
+        "Type": kind,
+        "Value": value,
+        "Version": 1,
+        "ARN": arn(node, name),
+        "DataType": "text",
+    }
 
 
 def test_invalid_names_are_rejected(ssm):
@@ -63,7 +91,11 @@ def test_invalid_names_are_rejected(ssm):
         ("awsome", INVALID, RESERVED),
         ("SSMx", INVALID, RESERVED),
         ("/aws/x", "AccessDeniedException", "No access to reserved parameter name: aws/x."),
-        ("/aws/reference/secretsmanager/app", "AccessDeniedException", "No access to reserved parameter name: aws/reference/secretsmanager/app."),
+        (
+            "/aws/reference/secretsmanager/app",
+            "AccessDeniedException",
+            "No access to reserved parameter name: aws/reference/secretsmanager/app.",
+        ),
         ("/a" * 17, "HierarchyLevelLimitExceededException", "Depth of the tree cannot exceed 15"),
     ]:
         with refusal(code, text):
@@ -94,40 +126,112 @@ def test_writes_do_not_accept_an_arn_as_the_name(node, ssm, name):
 def test_write_errors_match_aws_and_never_quote_the_value(ssm, name):
     advanced = {"Tier": "Advanced"}
     for members, code, text in [
-        ({"Tags": tag_list(a="b"), "Overwrite": True}, INVALID,
-         "Invalid request: tags and overwrite can't be used together. To create a parameter with tags, please remove overwrite flag. To update tags "
-         "for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource."),
+        (
+            {"Tags": tag_list(a="b"), "Overwrite": True},
+            INVALID,
+            "Invalid request: tags and overwrite can't be used together. To create a parameter with tags, "
+            "please remove overwrite flag. To update tags "
+            "for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource.",
+        ),
         ({"Type": None}, INVALID, "A parameter type is required when you create a parameter."),
         ({"KeyId": "alias/aws/ssm"}, INVALID, "KeyId is required for SecureString type parameter only."),
         ({"Value": ""}, INVALID, violation(too_short(1), at="value")),
-        ({"Value": MARKER + "{{ssm:x}}"}, INVALID,
-         "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in the value."),
-        ({"Value": MARKER.ljust(4097)}, INVALID,
-         "Standard tier parameters support a maximum parameter value of 4096 characters. To create a larger parameter value, upgrade the parameter "
-         "to use the advanced-parameter tier." + AWS_DOCS_SUFFIX),
-        ({"Value": MARKER.ljust(8193), **advanced}, INVALID,
-         "The specified parameter value is too large. Advanced-tier parameters support a maximum parameter value of 8192 characters."),
-        ({"AllowedPattern": "pl41n"}, "ParameterPatternMismatchException", "Parameter value, cannot be validated against allowedPattern: pl41n"),
-        ({"AllowedPattern": "(["}, "InvalidAllowedPatternException", "The syntax of the allowedPattern parameter is invalid."),
-        ({"Policies": json.dumps([NO_CHANGE_POLICY])}, INVALID,
-         "You can't assign parameter policies to a standard-parameter tier. You must upgrade the parameter to use the advanced-parameter tier."
-         + AWS_DOCS_SUFFIX),
-        ({"Policies": json.dumps([parameter_policy("Nope")]), **advanced}, "InvalidPolicyTypeException", "Policy type Nope is not supported."),
-        ({"Policies": json.dumps([EXPIRATION_POLICY, parameter_policy("Expiration", Timestamp="2098-01-01T00:00:00Z")]), **advanced},
-         "IncompatiblePolicyException", "There can be only one expiration policy"),
-        ({"Tags": [{"Key": "aws:mine", "Value": "x"}]}, INVALID, "Caller is an end user and not allowed to mutate system tags"),
-        *((members, INVALID, None) for members in [
-            {"Type": "Number"}, {"Tier": "Gold"}, {"DataType": "picture"}, {"Description": "x" * 1025}, {"AllowedPattern": "x" * 1025},
-            {"Type": "SecureString", "KeyId": "k" * 257}, {"Tags": tag_list(**{"k" * 129: "v"})}, {"Tags": tag_list(k="v" * 257)},
-            {"Tags": tag_list(k="a#b")}, {"Policies": " " * 4097, **advanced}, {"Value": None}, {"Name": "n" * 2049},
-        ]),
-        *(({"Policies": policies, **advanced}, [INVALID, "InvalidPolicyAttributeException", "InvalidPolicyTypeException"], None) for policies in [
-            "nonsense", json.dumps([parameter_policy("Expiration", Timestamp="soon")]), json.dumps([parameter_policy("Expiration")]),
-            json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Years")]),
-            json.dumps([parameter_policy("NoChangeNotification", After="9" * 30, Unit="Days")]),
-        ]),
-        ({"Policies": json.dumps([parameter_policy("NoChangeNotification", After=str(days), Unit="Days") for days in range(1, 12)]), **advanced},
-         "PoliciesLimitExceededException", TOO_MANY_POLICIES),
+        (
+            {"Value": MARKER + "{{ssm:x}}"},
+            INVALID,
+            "Parameter value failed to satisfy constraint: Parameter value can't nest another "
+            'parameter. Do not use "{{}}" in the value.',
+        ),
+        (
+            {"Value": MARKER.ljust(4097)},
+            INVALID,
+            "Standard tier parameters support a maximum parameter value of 4096 characters. To create a "
+            "larger parameter value, upgrade the parameter "
+            "to use the advanced-parameter tier." + AWS_DOCS_SUFFIX,
+        ),
+        (
+            {"Value": MARKER.ljust(8193), **advanced},
+            INVALID,
+            "The specified parameter value is too large. Advanced-tier parameters support a "
+            "maximum parameter value of 8192 characters.",
+        ),
+        (
+            {"AllowedPattern": "pl41n"},
+            "ParameterPatternMismatchException",
+            "Parameter value, cannot be validated against allowedPattern: pl41n",
+        ),
+        (
+            {"AllowedPattern": "(["},
+            "InvalidAllowedPatternException",
+            "The syntax of the allowedPattern parameter is invalid.",
+        ),
+        (
+            {"Policies": json.dumps([NO_CHANGE_POLICY])},
+            INVALID,
+            "You can't assign parameter policies to a standard-parameter tier. You must upgrade the "
+            "parameter to use the advanced-parameter tier." + AWS_DOCS_SUFFIX,
+        ),
+        (
+            {"Policies": json.dumps([parameter_policy("Nope")]), **advanced},
+            "InvalidPolicyTypeException",
+            "Policy type Nope is not supported.",
+        ),
+        (
+            {
+                "Policies": json.dumps(
+                    [EXPIRATION_POLICY, parameter_policy("Expiration", Timestamp="2098-01-01T00:00:00Z")]
+                ),
+                **advanced,
+            },
+            "IncompatiblePolicyException",
+            "There can be only one expiration policy",
+        ),
+        (
+            {"Tags": [{"Key": "aws:mine", "Value": "x"}]},
+            INVALID,
+            "Caller is an end user and not allowed to mutate system tags",
+        ),
+        *(
+            (members, INVALID, None)
+            for members in [
+                {"Type": "Number"},
+                {"Tier": "Gold"},
+                {"DataType": "picture"},
+                {"Description": "x" * 1025},
+                {"AllowedPattern": "x" * 1025},
+                {"Type": "SecureString", "KeyId": "k" * 257},
+                {"Tags": tag_list(**{"k" * 129: "v"})},
+                {"Tags": tag_list(k="v" * 257)},
+                {"Tags": tag_list(k="a#b")},
+                {"Policies": " " * 4097, **advanced},
+                {"Value": None},
+                {"Name": "n" * 2049},
+            ]
+        ),
+        *(
+            (
+                {"Policies": policies, **advanced},
+                [INVALID, "InvalidPolicyAttributeException", "InvalidPolicyTypeException"],
+                None,
+            )
+            for policies in [
+                "nonsense",
+                json.dumps([parameter_policy("Expiration", Timestamp="soon")]),
+                json.dumps([parameter_policy("Expiration")]),
+                json.dumps([parameter_policy("NoChangeNotification", After="1", Unit="Years")]),
+                json.dumps([parameter_policy("NoChangeNotification", After="9" * 30, Unit="Days")]),
+            ]
+        ),
+        (
+            {
+                "Policies": json.dumps(
+                    [parameter_policy("NoChangeNotification", After=str(days), Unit="Days") for days in range(1, 12)]
+                ),
+                **advanced,
+            },
+            "PoliciesLimitExceededException",
+            TOO_MANY_POLICIES,
+        ),
     ]:
         members = {"Name": name, "Type": "String", "Value": new_value(), **members}
         with refusal(code, text) as caught:
@@ -148,10 +252,16 @@ def test_allowed_pattern_uses_java_syntax_and_has_bounded_run_time(ssm, name):
     assert get(ssm, name)["Version"] == 2
 
 
-@pytest.mark.parametrize(("pattern", "good", "bad"), [
-    (r"^[\w-.]+$", "a-b.c", "a,b"), (r"[\p{Alnum}-_]+", "a-1_", "a.b"), (r"\p{IsAlphabetic}+", "é", "1"), (r"(?U)\w+", "é", "-"),
-    ("([a-z0-9]|-){1,1024}", "ab", "aB"),
-])
+@pytest.mark.parametrize(
+    ("pattern", "good", "bad"),
+    [
+        (r"^[\w-.]+$", "a-b.c", "a,b"),
+        (r"[\p{Alnum}-_]+", "a-1_", "a.b"),
+        (r"\p{IsAlphabetic}+", "é", "1"),
+        (r"(?U)\w+", "é", "-"),
+        ("([a-z0-9]|-){1,1024}", "ab", "aB"),
+    ],
+)
 def test_common_java_patterns_work(ssm, name, pattern, good, bad):
     put(ssm, name, Value=good, AllowedPattern=pattern)
     with refusal(MISMATCH):
@@ -159,9 +269,13 @@ def test_common_java_patterns_work(ssm, name, pattern, good, bad):
     assert get(ssm, name)["Value"] == good
 
 
-@pytest.mark.parametrize(("pattern", "good", "bad"), [
-    ("^[0-9]+$", "80,443", "80,x"), ("^https://.*$", "https://a,https://b", "https://a,http://b"),
-])
+@pytest.mark.parametrize(
+    ("pattern", "good", "bad"),
+    [
+        ("^[0-9]+$", "80,443", "80,x"),
+        ("^https://.*$", "https://a,https://b", "https://a,http://b"),
+    ],
+)
 def test_a_pattern_is_matched_against_each_item_of_a_list(ssm, name, pattern, good, bad):
     with refusal(MISMATCH):
         put(ssm, name, Type="StringList", Value=bad, AllowedPattern=pattern)
@@ -179,12 +293,25 @@ def test_aws_managed_key_is_accepted_by_id_arn_or_alias_arn(node, ssm, name):
         assert described(ssm, name)["KeyId"] == given
 
 
-@pytest.mark.parametrize(("kind", "good", "bad"), [
-    ("aws:region", "eu-central-1", "Europe"), ("aws:account:id", "123456789012", "123"), ("boolean", "true", "perhaps"), ("integer", "-42", "4.2"),
-    ("float", "4.2", "four"), ("binary", "AAEC", "not base64!"), ("hostname", "db.example.org", "db example"), ("email", "a@example.org", "a"),
-    ("ipv4-address", "192.0.2.1", "192.0.2.256"), ("ipv6-address", "2001:db8::1", "2001:::1"), ("url", "https://example.org/a", "no url"),
-    ("json", '{"a": 1}', '{"a": }'), ("jsonc", '{"a": 1} // one', '{"a"'), ("aws:ec2:image", "ami-0123456789abcdef0", "image"),
-])
+@pytest.mark.parametrize(
+    ("kind", "good", "bad"),
+    [
+        ("aws:region", "eu-central-1", "Europe"),
+        ("aws:account:id", "123456789012", "123"),
+        ("boolean", "true", "perhaps"),
+        ("integer", "-42", "4.2"),
+        ("float", "4.2", "four"),
+        ("binary", "AAEC", "not base64!"),
+        ("hostname", "db.example.org", "db example"),
+        ("email", "a@example.org", "a"),
+        ("ipv4-address", "192.0.2.1", "192.0.2.256"),
+        ("ipv6-address", "2001:db8::1", "2001:::1"),
+        ("url", "https://example.org/a", "no url"),
+        ("json", '{"a": 1}', '{"a": }'),
+        ("jsonc", '{"a": 1} // one', '{"a"'),
+        ("aws:ec2:image", "ami-0123456789abcdef0", "image"),
+    ],
+)
 def test_data_type_is_validated_on_write(ssm, name, kind, good, bad):
     put(ssm, name, Value=good, DataType=kind)
     with refusal(INVALID):
@@ -197,17 +324,33 @@ def test_overwrite_keeps_omitted_fields(node, ssm, name):
     key = node.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
     first = {"Type": "SecureString", "Description": "d", "AllowedPattern": "[a-z]+", "KeyId": key, "Tier": "Advanced"}
     ssm.put_parameter(Name=name, Value="a", Policies=json.dumps([NO_CHANGE_POLICY]), Tags=tag_list(k="v"), **first)
-    with refusal("ParameterAlreadyExists", "The parameter already exists. To overwrite this value, set the overwrite option in the request to true."):
+    with refusal(
+        "ParameterAlreadyExists",
+        "The parameter already exists. To overwrite this value, set the overwrite option in the request to true.",
+    ):
         ssm.put_parameter(Name=name, Value="b", Type="SecureString")
     made = ssm.put_parameter(Name=name, Value="a", Overwrite=True)
     assert (made["Version"], made["Tier"]) == (2, "Advanced")
     found = described(ssm, name)
-    assert {member: found[member] for member in first} == first and len(found["Policies"]) == 1 and tags(ssm, name) == {"k": "v"}
+    assert (
+        {member: found[member] for member in first} == first
+        and len(found["Policies"]) == 1
+        and tags(ssm, name) == {"k": "v"}
+    )
 
     ssm.put_parameter(Name=name, Value="1,2", Overwrite=True, Type="StringList", AllowedPattern="", Policies="[{}]")
     found = described(ssm, name)
-    assert (found["Type"], found["Policies"], found.get("AllowedPattern"), found.get("KeyId")) == ("StringList", [], None, None)
-    assert [(one["Type"], one["Value"]) for one in history(ssm, name)] == [("SecureString", "a"), ("SecureString", "a"), ("StringList", "1,2")]
+    assert (found["Type"], found["Policies"], found.get("AllowedPattern"), found.get("KeyId")) == (
+        "StringList",
+        [],
+        None,
+        None,
+    )
+    assert [(one["Type"], one["Value"]) for one in history(ssm, name)] == [
+        ("SecureString", "a"),
+        ("SecureString", "a"),
+        ("StringList", "1,2"),
+    ]
 
 
 def test_tier_depends_on_size_and_policies_and_cannot_be_downgraded(ssm, name):
@@ -223,8 +366,10 @@ def test_tier_depends_on_size_and_policies_and_cannot_be_downgraded(ssm, name):
     assert tier("policy", "x", Tier="Intelligent-Tiering", Policies=json.dumps([NO_CHANGE_POLICY])) == "Advanced"
     with refusal(
         INVALID,
-        "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter tier to the standard-parameter "
-        "tier. If necessary, you can delete the advanced parameter and recreate it as a standard parameter. Be aware that standard parameters have a "
+        "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the "
+        "advanced-parameter tier to the standard-parameter "
+        "tier. If necessary, you can delete the advanced parameter and recreate it as a standard "
+        "parameter. Be aware that standard parameters have a "
         "value limit of 4096 characters.",
     ):
         put(ssm, f"{name}/large", Tier="Standard")
@@ -236,15 +381,22 @@ def test_standard_tier_is_limited_to_10000_parameters(own_node):
     RawSSM(own_node).put_all([f"/many/{number}" for number in range(10_000)])
     with refusal(
         "ParameterLimitExceeded",
-        "You have reached the maximum number of standard parameters for this AWS account and Region (10000). To add more parameters, either delete "
+        "You have reached the maximum number of standard parameters for this AWS account and Region "
+        "(10000). To add more parameters, either delete "
         "existing parameters or upgrade to the advanced-parameter tier (charges apply).",
     ):
         put(ssm, "/one/more")
     put(ssm, "/many/0")
-    assert ssm.put_parameter(Name="/one/more", Type="String", Value="x", Tier="Intelligent-Tiering")["Tier"] == "Advanced"
+    assert (
+        ssm.put_parameter(Name="/one/more", Type="String", Value="x", Tier="Intelligent-Tiering")["Tier"] == "Advanced"
+    )
     put(ssm, "/many/1", Tier="Advanced")
     ssm.delete_parameter(Name="/many/2")
-    assert [outcome(ssm.put_parameter, Name=f"/room/{one}", Type="String", Value="x") for one in "abc"] == ["ok", "ok", "ParameterLimitExceeded"]
+    assert [outcome(ssm.put_parameter, Name=f"/room/{one}", Type="String", Value="x") for one in "abc"] == [
+        "ok",
+        "ok",
+        "ParameterLimitExceeded",
+    ]
 
 
 def test_101st_version_drops_the_oldest_unless_it_is_labeled(node, ssm, name):
@@ -252,8 +404,10 @@ def test_101st_version_drops_the_oldest_unless_it_is_labeled(node, ssm, name):
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["old"])
     with refusal(
         "ParameterMaxVersionLimitExceeded",
-        f"You attempted to create a new version of {name[1:]} by calling the PutParameter API with the overwrite flag. Version 1, the oldest "
-        "version, can\u2019t be deleted because it has a label associated with it. Move the label to another version of the parameter, and try "
+        f"You attempted to create a new version of {name[1:]} by calling the PutParameter API "
+        "with the overwrite flag. Version 1, the oldest "
+        "version, can\u2019t be deleted because it has a label associated with it. Move the label "
+        "to another version of the parameter, and try "
         "again.",
     ):
         put(ssm, name)
@@ -275,7 +429,9 @@ def test_racing_writers_get_versions_without_gaps(ssm, name):
     assert set(results.values()) <= {"ok", "TooManyUpdates"}
     versions = history(ssm, name)
     assert [one["Version"] for one in versions] == list(range(1, len(versions) + 1))
-    assert sorted(int(one["Value"]) for one in versions[1:]) == [number for number, result in results.items() if result == "ok"]
+    assert sorted(int(one["Value"]) for one in versions[1:]) == [
+        number for number, result in results.items() if result == "ok"
+    ]
 
 
 def test_delete_removes_all_data_and_frees_the_name(ssm, name):
@@ -287,14 +443,22 @@ def test_delete_removes_all_data_and_frees_the_name(ssm, name):
         with refusal("ParameterNotFound", ""):
             call(Name=name)
     put(ssm, name)
-    assert (get(ssm, name)["Version"], labels(ssm, name), tags(ssm, name), described(ssm, name).get("Description")) == (1, [[]], {}, None)
+    assert (get(ssm, name)["Version"], labels(ssm, name), tags(ssm, name), described(ssm, name).get("Description")) == (
+        1,
+        [[]],
+        {},
+        None,
+    )
 
 
 def test_delete_parameters_lists_deleted_and_invalid_names(ssm, name):
     for leaf in "ab":
         put(ssm, f"{name}/{leaf}")
     done = ssm.delete_parameters(Names=[f"{name}/b", "no name", f"{name}/none", f"{name}/a"])
-    assert (done["DeletedParameters"], done["InvalidParameters"]) == ([f"{name}/a", f"{name}/b"], [f"{name}/none", "no name"])
+    assert (done["DeletedParameters"], done["InvalidParameters"]) == (
+        [f"{name}/a", f"{name}/b"],
+        [f"{name}/none", "no name"],
+    )
     assert ssm.get_parameters_by_path(Path=name)["Parameters"] == []
     for names in ([], list("abcdefghijk")):
         with refusal(INVALID, containing=["at 'names' failed to satisfy constraint"]):
@@ -324,7 +488,10 @@ def test_invalid_label_requests_are_rejected(ssm, name):
             call(Name=name, ParameterVersion=1, Labels=["a"])
     put(ssm, name)
     for call in calls:
-        with refusal("ParameterVersionNotFound", f"Systems Manager could not find version 9 of {name}. Verify the version and try again."):
+        with refusal(
+            "ParameterVersionNotFound",
+            f"Systems Manager could not find version 9 of {name}. Verify the version and try again.",
+        ):
             call(Name=name, ParameterVersion=9, Labels=["a"])
         for bad in ([], list("abcdefghijk"), ["a" * 101]):
             with refusal(INVALID):
@@ -390,14 +557,23 @@ def test_an_expiration_notification_needs_an_expiration(ssm, name):
             put(ssm, target, Tier="Advanced", Policies=json.dumps([reminder]))
     with refusal("PoliciesLimitExceededException", TOO_MANY_POLICIES):
         put(ssm, name, Policies=json.dumps([reminder] * 11))
-    assert [len(one["Policies"]) for one in history(ssm, name)] == [2] and outcome(ssm.get_parameter, Name=f"{name}/new") == "ParameterNotFound"
+    assert [len(one["Policies"]) for one in history(ssm, name)] == [2] and outcome(
+        ssm.get_parameter, Name=f"{name}/new"
+    ) == "ParameterNotFound"
 
 
 def test_policies_are_returned_and_replaced_on_overwrite(ssm, name):
     before = parameter_policy("ExpirationNotification", Before="15", Unit="Days")
-    put(ssm, name, Tier="Advanced", Policies=json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00.000Z"), before], indent=2))
+    put(
+        ssm,
+        name,
+        Tier="Advanced",
+        Policies=json.dumps([parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00.000Z"), before], indent=2),
+    )
     expected = [
-        {"PolicyText": json.dumps(one, separators=(",", ":")), "PolicyType": one["Type"], "PolicyStatus": "Pending"} for one in (EXPIRATION_POLICY, before)]
+        {"PolicyText": json.dumps(one, separators=(",", ":")), "PolicyType": one["Type"], "PolicyStatus": "Pending"}
+        for one in (EXPIRATION_POLICY, before)
+    ]
     assert described(ssm, name)["Policies"] == history(ssm, name)[0]["Policies"] == expected
     put(ssm, name, Policies=json.dumps([NO_CHANGE_POLICY]))
     assert [one["PolicyType"] for one in described(ssm, name)["Policies"]] == ["NoChangeNotification"]
@@ -406,9 +582,19 @@ def test_policies_are_returned_and_replaced_on_overwrite(ssm, name):
 def test_expiry_deletes_unless_the_policy_was_removed(ssm, name):
     soon = (datetime.now(timezone.utc) + timedelta(seconds=3)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")[:-4] + "Z"
     for leaf in ("a-spared", "b-expires"):
-        put(ssm, f"{name}/{leaf}", Tier="Advanced", Policies=json.dumps([parameter_policy("Expiration", Timestamp=soon)]))
+        put(
+            ssm,
+            f"{name}/{leaf}",
+            Tier="Advanced",
+            Policies=json.dumps([parameter_policy("Expiration", Timestamp=soon)]),
+        )
     put(ssm, f"{name}/a-spared", Policies="[{}]")
     put(ssm, f"{name}/b-expires")
-    wait_for(lambda: outcome(ssm.get_parameter, Name=f"{name}/b-expires") == "ParameterNotFound", 30, "the expiry", every=0.25)
+    wait_for(
+        lambda: outcome(ssm.get_parameter, Name=f"{name}/b-expires") == "ParameterNotFound",
+        30,
+        "the expiry",
+        every=0.25,
+    )
     assert datetime.now(timezone.utc) >= datetime.fromisoformat(soon.replace("Z", "+00:00"))
     assert get(ssm, f"{name}/a-spared")["Version"] == 2

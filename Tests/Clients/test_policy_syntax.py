@@ -1,4 +1,5 @@
 """Which policy documents each service accepts, and how errors locate a syntax problem."""
+
 from __future__ import annotations
 
 import json
@@ -36,20 +37,39 @@ def targets(node, sm, secret) -> dict[str, PolicyTarget]:
     plain = {"Action": READ, "Resource": "*"}
     syntax = "Syntax errors in policy. "
     return {
-        "managed": PolicyTarget(lambda text: iam.create_policy(PolicyName=new_name(""), PolicyDocument=text), plain, "MalformedPolicyDocument", syntax),
-        "session": PolicyTarget(lambda text: sts.get_federation_token(Name="nn", Policy=text), plain, "MalformedPolicyDocument", syntax),
+        "managed": PolicyTarget(
+            lambda text: iam.create_policy(PolicyName=new_name(""), PolicyDocument=text),
+            plain,
+            "MalformedPolicyDocument",
+            syntax,
+        ),
+        "session": PolicyTarget(
+            lambda text: sts.get_federation_token(Name="nn", Policy=text), plain, "MalformedPolicyDocument", syntax
+        ),
         "trust": PolicyTarget(
-            lambda text: iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=text), {"Action": "sts:AssumeRole", "Principal": ROOT},
-            "MalformedPolicyDocument", syntax),
+            lambda text: iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=text),
+            {"Action": "sts:AssumeRole", "Principal": ROOT},
+            "MalformedPolicyDocument",
+            syntax,
+        ),
         "secret": PolicyTarget(
-            lambda text: sm.put_resource_policy(SecretId=secret["ARN"], ResourcePolicy=text), {**plain, "Principal": ROOT},
-            "MalformedPolicyDocumentException", "This resource policy contains a syntax error. "),
+            lambda text: sm.put_resource_policy(SecretId=secret["ARN"], ResourcePolicy=text),
+            {**plain, "Principal": ROOT},
+            "MalformedPolicyDocumentException",
+            "This resource policy contains a syntax error. ",
+        ),
         "key": PolicyTarget(
-            lambda text: kms.create_key(Policy=text), {"Action": "kms:*", "Resource": "*", "Principal": ROOT},
-            "MalformedPolicyDocumentException", ""),
+            lambda text: kms.create_key(Policy=text),
+            {"Action": "kms:*", "Resource": "*", "Principal": ROOT},
+            "MalformedPolicyDocumentException",
+            "",
+        ),
         "simulation": PolicyTarget(
-            lambda text: iam.simulate_custom_policy(PolicyInputList=[text], ActionNames=[READ]), plain, "InvalidInput",
-            "Policy input list item 1 has invalid content. "),
+            lambda text: iam.simulate_custom_policy(PolicyInputList=[text], ActionNames=[READ]),
+            plain,
+            "InvalidInput",
+            "Policy input list item 1 has invalid content. ",
+        ),
     }
 
 
@@ -80,14 +100,17 @@ def test_malformed_action_is_rejected_where_it_would_widen_access(targets, actio
     targets["managed"].put(policy({"Effect": "Deny", "NotAction": action, "Resource": "*"}))
 
 
-@pytest.mark.parametrize(("wrong", "words"), [
-    ({"Effect": "allow"}, 'Effect must be "Allow" or "Deny".'),
-    ({"Actions": READ}, '"Actions" is not an element.'),
-    ({"NotAction": READ}, "Action and NotAction cannot be used together."),
-    ({"Action": []}, "Action must be one or more strings"),
-    ({"Condition": {"StringEqual": {"aws:username": "a"}}}, '"StringEqual" is not valid. Condition must be'),
-    ({"Sid": 2}, "Sid must be a string of letters and digits."),
-])
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"Effect": "allow"}, 'Effect must be "Allow" or "Deny".'),
+        ({"Actions": READ}, '"Actions" is not an element.'),
+        ({"NotAction": READ}, "Action and NotAction cannot be used together."),
+        ({"Action": []}, "Action must be one or more strings"),
+        ({"Condition": {"StringEqual": {"aws:username": "a"}}}, '"StringEqual" is not valid. Condition must be'),
+        ({"Sid": 2}, "Sid must be a string of letters and digits."),
+    ],
+)
 def test_syntax_error_appends_statement_and_cause_to_the_aws_message(targets, wrong, words):
     for use in targets.values():
         with refusal(use.code) as refused:
@@ -95,13 +118,19 @@ def test_syntax_error_appends_statement_and_cause_to_the_aws_message(targets, wr
         assert refused.value.response["Error"]["Message"].startswith(f"{use.sentence}Statement 2: {words}")
 
 
-@pytest.mark.parametrize(("wrong", "words"), [
-    ({"Sid": "read-db"}, '"read-db" is not valid. Sid must be'),
-    ({"Action": "GetSecretValue"}, "Actions/Conditions must be prefaced by a vendor"),
-    ({"Resource": "shop/db"}, "Resource shop/db must be in ARN format"),
-    ({"Principal": {"Aws": ACCOUNT}}, '"Aws" is not valid. Principal must be'),
-    ({"Condition": {"IpAddress": {"aws:SourceIp": "office"}}}, "A condition has a value that its operator cannot compare."),
-])
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"Sid": "read-db"}, '"read-db" is not valid. Sid must be'),
+        ({"Action": "GetSecretValue"}, "Actions/Conditions must be prefaced by a vendor"),
+        ({"Resource": "shop/db"}, "Resource shop/db must be in ARN format"),
+        ({"Principal": {"Aws": ACCOUNT}}, '"Aws" is not valid. Principal must be'),
+        (
+            {"Condition": {"IpAddress": {"aws:SourceIp": "office"}}},
+            "A condition has a value that its operator cannot compare.",
+        ),
+    ],
+)
 def test_secret_policy_errors_are_as_detailed_as_iam_errors(targets, wrong, words):
     use = targets["secret"]
     with refusal(use.code, containing=[f"{use.sentence}Statement 1: {words}"]):
@@ -125,6 +154,10 @@ def test_a_character_that_aws_forbids_is_reported_with_line_and_column(targets):
 
 
 def test_non_policy_text_gets_only_the_aws_message(targets):
-    for kind, sentence in (("managed", "Syntax errors in policy."), ("secret", "This resource policy contains a syntax error."), ("key", "")):
+    for kind, sentence in (
+        ("managed", "Syntax errors in policy."),
+        ("secret", "This resource policy contains a syntax error."),
+        ("key", ""),
+    ):
         with refusal(targets[kind].code, sentence):
             targets[kind].put("no policy")

@@ -1,4 +1,5 @@
 """Long-running commands show a progress line, but only on a terminal."""
+
 from __future__ import annotations
 
 import json
@@ -38,7 +39,9 @@ def on_a_terminal(node: Node, *arguments: object, term: str = "xterm") -> Iterat
     controller, device = os.openpty()
     environment = {**node.client_environment(), "TERM": term}
     try:
-        with subprocess.Popen([executable(), *map(str, arguments)], env=environment, stdout=subprocess.PIPE, stderr=device, text=True) as process:
+        with subprocess.Popen(
+            [executable(), *map(str, arguments)], env=environment, stdout=subprocess.PIPE, stderr=device, text=True
+        ) as process:
             try:
                 yield process, Screen(controller)
             finally:
@@ -73,8 +76,14 @@ def test_each_long_command_shows_and_erases_a_progress_line(node, tmp_path):
         ("Importing", ("import", "json", tmp_path / "secrets.json")),
         ("Saving the snapshot", ("operator", "snapshot", "save", snapshot, *data_dir)),
         ("Checking the snapshot", ("operator", "snapshot", "inspect", snapshot, *key)),
-        ("Restoring the snapshot", ("operator", "snapshot", "restore", snapshot, "--data-dir", tmp_path / "restored", *key)),
-        ("Reading the snapshot", ("operator", "snapshot", "restore-secret", "one", "--from", snapshot, "--as", "back", *data_dir)),
+        (
+            "Restoring the snapshot",
+            ("operator", "snapshot", "restore", snapshot, "--data-dir", tmp_path / "restored", *key),
+        ),
+        (
+            "Reading the snapshot",
+            ("operator", "snapshot", "restore-secret", "one", "--from", snapshot, "--as", "back", *data_dir),
+        ),
         ("Key rotation", ("operator", "rotate-keys", *data_dir)),
         ("Verifying", ("audit", "verify", *data_dir)),
     ):
@@ -96,12 +105,19 @@ def test_progress_line_is_erased_before_an_error(node, tmp_path):
     snapshot = tmp_path / "snapshot"
     terminal_output(node, "operator", "snapshot", "save", snapshot, "--data-dir", node.data)
     snapshot.write_bytes(snapshot.read_bytes()[:-10])
-    text = terminal_output(node, "operator", "snapshot", "inspect", snapshot, "--seal-key-file", node.data / "seal.key", status=1)
+    text = terminal_output(
+        node, "operator", "snapshot", "inspect", snapshot, "--seal-key-file", node.data / "seal.key", status=1
+    )
     assert "Checking" in text and text.split(ERASE_LINE)[-1].startswith("Error: ")
 
 
 def test_no_progress_on_a_pipe_or_dumb_terminal(node, tmp_path):
     save = ("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", node.data)
     assert terminal_output(node, *save, term="dumb") == ""
-    done = subprocess.run([executable(), *map(str, save)], env={**node.client_environment(), "TERM": "xterm"}, capture_output=True, timeout=60)
+    done = subprocess.run(
+        [executable(), *map(str, save)],
+        env={**node.client_environment(), "TERM": "xterm"},
+        capture_output=True,
+        timeout=60,
+    )
     assert (done.returncode, done.stderr) == (0, b"")

@@ -1,4 +1,5 @@
 """Nodes fetch signing keys from the identity providers that the operator allows, and contact no other host."""
+
 from __future__ import annotations
 
 import json
@@ -56,7 +57,11 @@ class Issuer(Provider):
         self.authorizations.add(headers["Authorization"])
         if self.bearer and headers["Authorization"] != f"Bearer {self.bearer}":
             return json_reply({}, 401)
-        return self.faults[target]() if target in self.faults else json_reply(self.document if target == DISCOVERY else self.key_set)
+        return (
+            self.faults[target]()
+            if target in self.faults
+            else json_reply(self.document if target == DISCOVERY else self.key_set)
+        )
 
     def hang(self) -> Reply:
         self.closing.wait(60)
@@ -76,16 +81,23 @@ class Federation:
         self.cluster = cluster
         self.issuer = issuer
         iam = cluster.nodes[0].client(service="iam")
-        self.arn = iam.create_open_id_connect_provider(Url=issuer.url, ClientIDList=[AUDIENCE])["OpenIDConnectProviderArn"]
+        self.arn = iam.create_open_id_connect_provider(Url=issuer.url, ClientIDList=[AUDIENCE])[
+            "OpenIDConnectProviderArn"
+        ]
         statement = {
-            "Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": self.arn},
+            "Effect": "Allow",
+            "Action": "sts:AssumeRoleWithWebIdentity",
+            "Principal": {"Federated": self.arn},
             "Condition": {"StringEquals": {f"{issuer.host}:sub": SUBJECT}},
         }
         policy = json.dumps({"Version": "2012-10-17", "Statement": statement})
         self.role = iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy)["Role"]["Arn"]
-        config = Config(signature_version=UNSIGNED, retries={"total_max_attempts": 1}, max_pool_connections=20, proxies={})
+        config = Config(
+            signature_version=UNSIGNED, retries={"total_max_attempts": 1}, max_pool_connections=20, proxies={}
+        )
         self._clients = [
-            boto3.client("sts", region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, config=config) for node in cluster.nodes
+            boto3.client("sts", region_name=node.region, endpoint_url=node.endpoint, verify=node.ca_file, config=config)
+            for node in cluster.nodes
         ]
 
     def run(self, *arguments: object) -> Any:
@@ -110,7 +122,9 @@ class Federation:
     def assume(self, token: str, node: int = 0) -> str:
         """Calls AssumeRoleWithWebIdentity once, without retries. Returns ACCEPTED or the error code."""
         try:
-            self._clients[node].assume_role_with_web_identity(RoleArn=self.role, RoleSessionName="job", WebIdentityToken=token)
+            self._clients[node].assume_role_with_web_identity(
+                RoleArn=self.role, RoleSessionName="job", WebIdentityToken=token
+            )
         except ClientError as error:
             return error.response["Error"]["Code"]
         return ACCEPTED
@@ -155,7 +169,11 @@ def test_only_an_allowed_issuer_is_contacted(platform):
     issuer = platform.issuer
     assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not issuer.calls
     entry = platform.allow()
-    assert (entry["hosts"], entry["keys"], entry["stale"]) == ([issuer.host], [issuer.keys[0].id], False) and platform.listed() == [entry]
+    assert (entry["hosts"], entry["keys"], entry["stale"]) == (
+        [issuer.host],
+        [issuer.keys[0].id],
+        False,
+    ) and platform.listed() == [entry]
     assert issuer.keys[0].id in conclave("provider", "--data-dir", platform.cluster.nodes[1].data).stdout
     assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
     assert platform.assume(issuer.token(aud="somebody-else")) == REFUSED
@@ -183,7 +201,11 @@ def test_no_call_fails_while_the_provider_rotates_its_keys(platform):
             for change in range(3):
                 if change:
                     issuer.keys = [issuer.keys[-1], SigningKey()]
-                wait_for(lambda: len({node for key, node, _ in list(results) if key == issuer.keys[-1].id}) == 3, 30, "calls under the newest key")
+                wait_for(
+                    lambda: len({node for key, node, _ in list(results) if key == issuer.keys[-1].id}) == 3,
+                    30,
+                    "calls under the newest key",
+                )
         finally:
             done.set()
         for one in jobs:
@@ -245,8 +267,16 @@ def test_bad_provider_responses_do_not_replace_stored_keys(platform, other_issue
         (DISCOVERY, json_reply([]), "no JSON object"),
         (DISCOVERY, json_reply({"issuer": issuer.url}), "no 'jwks_uri'"),
         (DISCOVERY, json_reply({**issuer.document, "issuer": "\x1b[2J\nother"}), "names another issuer"),
-        (DISCOVERY, json_reply({**issuer.document, "jwks_uri": other_issuer.url + KEYS}), f"add --allow-host {other_issuer.host}"),
-        (DISCOVERY, json_reply({**issuer.document, "jwks_uri": f"http://{issuer.host}/moved"}), "not a URL like https://"),
+        (
+            DISCOVERY,
+            json_reply({**issuer.document, "jwks_uri": other_issuer.url + KEYS}),
+            f"add --allow-host {other_issuer.host}",
+        ),
+        (
+            DISCOVERY,
+            json_reply({**issuer.document, "jwks_uri": f"http://{issuer.host}/moved"}),
+            "not a URL like https://",
+        ),
     ]:
         issuer.faults = {path: lambda reply=reply: reply}
         error = refusal(platform.run("provider", "refresh", issuer.url))
@@ -272,7 +302,10 @@ def test_keys_on_another_host_need_that_host_allowed(platform, other_issuer, tmp
     both = tmp_path / "both.pem"
     issuer.document["jwks_uri"] = other_issuer.url + KEYS
     both.write_text(issuer.ca_file.read_text() + other_issuer.ca_file.read_text())
-    assert f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allowing("--ca-file", both))) and not other_issuer.calls
+    assert (
+        f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allowing("--ca-file", both)))
+        and not other_issuer.calls
+    )
     assert platform.allow("--ca-file", both, "--allow-host", other_issuer.host)["keys"] == [other_issuer.keys[0].id]
     assert platform.assume(issuer.token(other_issuer.keys[0])) == ACCEPTED
 
@@ -306,7 +339,11 @@ def test_registered_keys_override_fetched_keys_until_removed(platform, other_iss
     registered = issuer.token(other_issuer.keys[0])
     fetched = issuer.token()
     assert (platform.assume(registered), platform.assume(fetched), issuer.calls[KEYS]) == (ACCEPTED, REFUSED, 1)
-    assert platform.told("access", "provider-keys", platform.arn, "--remove") == {"provider": platform.arn, "keys": [], "keys_fetched": True}
+    assert platform.told("access", "provider-keys", platform.arn, "--remove") == {
+        "provider": platform.arn,
+        "keys": [],
+        "keys_fetched": True,
+    }
     assert (platform.assume(registered), platform.assume(fetched)) == (REFUSED, ACCEPTED)
 
 
@@ -316,7 +353,18 @@ def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_iss
     node = platform.cluster.nodes[0]
 
     def enable_arguments(provider: Issuer, *options: object) -> tuple:
-        return "sign-in", "enable", "--issuer", provider.url, "--client-id", "c", "--public-client", "--public-url", node.endpoint, *options
+        return (
+            "sign-in",
+            "enable",
+            "--issuer",
+            provider.url,
+            "--client-id",
+            "c",
+            "--public-client",
+            "--public-url",
+            node.endpoint,
+            *options,
+        )
 
     def allowed() -> list:
         return [one["issuer"] for one in platform.told("provider", "list")["providers"] if one["keys"]]
@@ -359,15 +407,26 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
         return conclave(*arguments, "--data-dir", first.data)
 
     with Issuer(tmp_path) as kubernetes:
+
         def pod_token() -> Path:
-            return private_file(tmp_path / "identity", kubernetes.token(**{"kubernetes.io": {"pod": {"name": "localhost", "uid": "1"}}}))
+            return private_file(
+                tmp_path / "identity", kubernetes.token(**{"kubernetes.io": {"pod": {"name": "localhost", "uid": "1"}}})
+            )
 
         def renew_bearer() -> Path:
             kubernetes.bearer = kubernetes.token(aud="api-server")
             return private_file(tmp_path / "bearer", kubernetes.bearer)
 
         trust = ("cluster", "pods", "trust", "--identity-file", pod_token())
-        allow = ("provider", "allow", kubernetes.url, "--ca-file", kubernetes.ca_file, "--keys-url", kubernetes.url + KEYS)
+        allow = (
+            "provider",
+            "allow",
+            kubernetes.url,
+            "--ca-file",
+            kubernetes.ca_file,
+            "--keys-url",
+            kubernetes.url + KEYS,
+        )
         bearer = renew_bearer()
         assert "conclave provider allow" in refusal(run(*trust))
         assert "--token-file" in refusal(run(*allow))
@@ -379,9 +438,15 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
         renew_bearer()
         pod.start(
             options=["--join", first.peer_address, "--peer-advertise", f"localhost:{pod_port}"],
-            environment={"CONCLAVE_JOIN_IDENTITY_FILE": str(pod_token()), "CONCLAVE_JOIN_AUTHORITY_FILE": first.ca_file})
+            environment={
+                "CONCLAVE_JOIN_IDENTITY_FILE": str(pod_token()),
+                "CONCLAVE_JOIN_AUTHORITY_FILE": first.ca_file,
+            },
+        )
         assert len(json.loads(run("cluster", "members", "--format", "json").stdout)["nodes"]) == 2
         assert DISCOVERY not in kubernetes.calls
         assert kubernetes.bearer not in first.log.read_text() + run("provider", "list").stdout
         assert run("provider", "remove", kubernetes.url).returncode == 0
-        wait_for(lambda: shown(first, "provider-not-allowed", "pods"), 30, "the finding that no pod can join", every=0.5)
+        wait_for(
+            lambda: shown(first, "provider-not-allowed", "pods"), 30, "the finding that no pod can join", every=0.5
+        )

@@ -1,4 +1,5 @@
 """The README's commands work as printed, and the docs mention only commands and flags that exist."""
+
 from __future__ import annotations
 
 import json
@@ -26,11 +27,18 @@ def checkout(tmp_path: Path, dev_ports: None) -> Iterator[Terminal]:
     a build or test run.
     """
     venv = Path(sys.executable).parent.parent
-    links = {"Cluster": REPOSITORY / "Cluster", "Tests/Clients": REPOSITORY / "Tests/Clients", ".venv": venv, ".build/release/conclave": executable()}
+    links = {
+        "Cluster": REPOSITORY / "Cluster",
+        "Tests/Clients": REPOSITORY / "Tests/Clients",
+        ".venv": venv,
+        ".build/release/conclave": executable(),
+    }
     for name, target in links.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).symlink_to(target)
-    terminal = Terminal(tmp_path, CONCLAVE_BINARY=executable(), CONCLAVE_VENV=str(venv), CONCLAVE_STATE_DIR=str(tmp_path / ".conclave"))
+    terminal = Terminal(
+        tmp_path, CONCLAVE_BINARY=executable(), CONCLAVE_VENV=str(venv), CONCLAVE_STATE_DIR=str(tmp_path / ".conclave")
+    )
     # The README's own commands must put `conclave` on the PATH.
     (terminal.programs / "conclave").unlink()
     try:
@@ -61,13 +69,18 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
     assert re.search("Hello from Conclave.*something to hide", checkout.run(f"({next_steps})"), flags=re.S)
     assert checkout.run(first_use).endswith("\ns3crets3cret\n")
     read = checkout.run(aws_clients)
-    assert r'\"password\":\"s3cret\"' in read and '"password":"s3cret"' in read
+    assert r"\"password\":\"s3cret\"" in read and '"password":"s3cret"' in read
     assert "GetSecretValue" in checkout.run(audit_search)
 
     # The only deviation from the README: the test's PostgreSQL server listens on another port.
     assert rotate.count('"port":5432') == 1
     checkout.run(rotate.replace('"port":5432', f'"port":{database.port}'))
-    wait_for(lambda: json.loads(checkout.run("conclave rotation show shop/app --format json"))["state"] == "idle", SECONDS, "the rotation", every=0.5)
+    wait_for(
+        lambda: json.loads(checkout.run("conclave rotation show shop/app --format json"))["state"] == "idle",
+        SECONDS,
+        "the rotation",
+        every=0.5,
+    )
     assert not database.accepts(database.login("app").but(password="s3cret"))
     assert "'app'" in checkout.run("python3 -", typed=application)
 
@@ -84,5 +97,10 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
 
 
 def test_docs_and_help_mention_only_existing_commands_and_flags() -> None:
-    done = subprocess.run([sys.executable, "-B", REPOSITORY / "Tests/commands.py", executable()], capture_output=True, text=True, timeout=120)
+    done = subprocess.run(
+        [sys.executable, "-B", REPOSITORY / "Tests/commands.py", executable()],
+        capture_output=True,
+        text=True,
+        timeout=120,
+    )
     assert done.returncode == 0, done.stderr

@@ -1,4 +1,5 @@
 """Cross-region replication of secrets, tested with boto3 against two paired clusters (behaviour 3.15)."""
+
 from __future__ import annotations
 
 import contextlib
@@ -57,25 +58,52 @@ def test_import_refuses_a_replica_even_in_a_dry_run(regions, home, name, value, 
     (tmp_path / "file").write_text(json.dumps({name: new_value()}))
     for options in (["--dry-run"], []):
         assert run_import(regions.away, "json", tmp_path / "file", "--overwrite", *options) == (
-            1, {name: f"refused is a replica in this cluster; import it into its primary region, {HOME}"})
+            1,
+            {name: f"refused is a replica in this cluster; import it into its primary region, {HOME}"},
+        )
 
 
 def test_writes_to_the_primary_reach_the_replica(regions, home, away, name, value):
-    made = home.create_secret(Name=name, SecretString=value, Description="d", Tags=[{"Key": "a", "Value": "b"}], AddReplicaRegions=[{"Region": AWAY}])
-    assert made["ReplicationStatus"] == [{"Region": AWAY, "KmsKeyId": "alias/aws/secretsmanager", "Status": "InProgress"}]
+    made = home.create_secret(
+        Name=name,
+        SecretString=value,
+        Description="d",
+        Tags=[{"Key": "a", "Value": "b"}],
+        AddReplicaRegions=[{"Region": AWAY}],
+    )
+    assert made["ReplicationStatus"] == [
+        {"Region": AWAY, "KmsKeyId": "alias/aws/secretsmanager", "Status": "InProgress"}
+    ]
     row = regions.wait_for_status(name, "InSync")
     assert row["StatusMessage"] == "Replication succeeded"
 
     read = away.get_secret_value(SecretId=name)
-    assert (read["SecretString"], read["VersionId"], read["VersionStages"]) == (value, made["VersionId"], ["AWSCURRENT"])
+    assert (read["SecretString"], read["VersionId"], read["VersionStages"]) == (
+        value,
+        made["VersionId"],
+        ["AWSCURRENT"],
+    )
     assert read["ARN"] == made["ARN"].replace(HOME, AWAY) and f":{ACCOUNT}:" in read["ARN"]
     replica = away.describe_secret(SecretId=read["ARN"])
     primary = home.describe_secret(SecretId=name)
     assert replica["PrimaryRegion"] == primary["PrimaryRegion"] == HOME and "ReplicationStatus" not in replica
-    assert (replica["Description"], replica["Tags"], replica["VersionIdsToStages"]) == (primary["Description"], primary["Tags"], primary["VersionIdsToStages"])
+    assert (replica["Description"], replica["Tags"], replica["VersionIdsToStages"]) == (
+        primary["Description"],
+        primary["Tags"],
+        primary["VersionIdsToStages"],
+    )
 
-    policy = {"Version": "2012-10-17", "Statement": [
-        {"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "secretsmanager:GetSecretValue", "Resource": "*"}]}
+    policy = {
+        "Version": "2012-10-17",
+        "Statement": [
+            {
+                "Effect": "Allow",
+                "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"},
+                "Action": "secretsmanager:GetSecretValue",
+                "Resource": "*",
+            }
+        ],
+    }
     home.put_resource_policy(SecretId=name, ResourcePolicy=json.dumps(policy))
     home.untag_resource(SecretId=name, TagKeys=["a"])
     newer = new_value()
@@ -92,7 +120,9 @@ def test_the_primary_shows_when_a_replica_was_last_read(regions, home, away, nam
     regions.replicated(name, value)
     assert "LastAccessedDate" not in regions.status(name)
     assert value_of(away, name) == value
-    day = wait_for(lambda: regions.status(name).get("LastAccessedDate"), ARRIVES_SECONDS, "the day of the read to arrive")
+    day = wait_for(
+        lambda: regions.status(name).get("LastAccessedDate"), ARRIVES_SECONDS, "the day of the read to arrive"
+    )
     assert day == away.describe_secret(SecretId=name)["LastAccessedDate"]
     assert regions.status(name)["Status"] == "InSync" and "LastAccessedDate" not in home.describe_secret(SecretId=name)
 
@@ -104,16 +134,21 @@ def test_large_binary_values_replicate_unchanged(regions, home, away, name):
         home.put_secret_value(SecretId=name, SecretBinary=binary + bytes([number]), VersionStages=[f"L{number}"])
     regions.wait_for_status(name, "InSync")
     for number in range(8):
-        assert away.get_secret_value(SecretId=name, VersionStage=f"L{number}")["SecretBinary"] == binary + bytes([number])
+        assert away.get_secret_value(SecretId=name, VersionStage=f"L{number}")["SecretBinary"] == binary + bytes(
+            [number]
+        )
     assert away.get_secret_value(SecretId=name)["SecretBinary"] == binary
 
 
 def test_a_replica_is_read_only(regions, away, name, value):
     regions.replicated(name, value)
     for change in (
-        lambda: away.put_secret_value(SecretId=name, SecretString="x"), lambda: away.update_secret(SecretId=name, Description="x"),
-        lambda: away.tag_resource(SecretId=name, Tags=[{"Key": "a", "Value": "b"}]), lambda: away.delete_secret(SecretId=name),
-        lambda: away.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True), lambda: away.delete_resource_policy(SecretId=name),
+        lambda: away.put_secret_value(SecretId=name, SecretString="x"),
+        lambda: away.update_secret(SecretId=name, Description="x"),
+        lambda: away.tag_resource(SecretId=name, Tags=[{"Key": "a", "Value": "b"}]),
+        lambda: away.delete_secret(SecretId=name),
+        lambda: away.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True),
+        lambda: away.delete_resource_policy(SecretId=name),
         lambda: away.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": HOME}]),
     ):
         with refusal("InvalidParameterException", READ_ONLY):
@@ -168,7 +203,9 @@ def test_name_conflict_fails_replication_unless_forced(regions, home, away, name
     assert row["StatusMessage"] == f"Replication failed: Secret name {name} already exists in region {AWAY}."
     kept = away.get_secret_value(SecretId=name)
     assert (kept["SecretString"], kept["ARN"]) == ("theirs", theirs["ARN"])
-    home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}], ForceOverwriteReplicaSecret=True)
+    home.replicate_secret_to_regions(
+        SecretId=name, AddReplicaRegions=[{"Region": AWAY}], ForceOverwriteReplicaSecret=True
+    )
     regions.wait_for_status(name, "InSync")
     assert value_of(away, name) == value
 
@@ -177,15 +214,22 @@ def test_name_conflict_fails_replication_unless_forced(regions, home, away, name
 def test_missing_kms_key_in_the_replica_region_fails_replication(regions, home, away, name, value):
     home.create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": "alias/own"}])
     row = regions.wait_for_status(name, "Failed")
-    assert row["KmsKeyId"] == "alias/own" and f"Alias arn:aws:kms:{AWAY}:{ACCOUNT}:alias/own is not found." in row["StatusMessage"]
+    assert (
+        row["KmsKeyId"] == "alias/own"
+        and f"Alias arn:aws:kms:{AWAY}:{ACCOUNT}:alias/own is not found." in row["StatusMessage"]
+    )
     assert "Error Code: NotFoundException; Request ID: " in row["StatusMessage"]
     assert value_of(away, name) is None
     arn = home.describe_secret(SecretId=name)["ARN"]
     finding = wait_for_finding(regions.home, "replica-failed", arn)
     assert "alias/own is not found" in finding["text"]
     assert finding["advice"].endswith(
-        f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions Region={AWAY},KmsKeyId=KEY --endpoint-url {regions.home.endpoint}")
-    home.replicate_secret_to_regions(SecretId=arn, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": make_key(regions.away)}])
+        f"replicate-secret-to-regions --secret-id {arn} --add-replica-regions "
+        f"Region={AWAY},KmsKeyId=KEY --endpoint-url {regions.home.endpoint}"
+    )
+    home.replicate_secret_to_regions(
+        SecretId=arn, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": make_key(regions.away)}]
+    )
     wait_for_no_finding(regions.home, "replica-failed", arn)
     home.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
     home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}])
@@ -204,7 +248,11 @@ def test_replication_needs_the_kms_keys_of_both_regions_enabled(regions, home, a
     home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": away_key}])
     assert "can't decrypt the secret value" in regions.wait_for_status(name, "Failed")["StatusMessage"]
     home_kms.enable_key(KeyId=home_key)
-    assert regions.wait_for_status(name, "InSync")["KmsKeyId"] == away.describe_secret(SecretId=name)["KmsKeyId"] == away_key
+    assert (
+        regions.wait_for_status(name, "InSync")["KmsKeyId"]
+        == away.describe_secret(SecretId=name)["KmsKeyId"]
+        == away_key
+    )
     assert value_of(away, name) == value
 
     away_kms.disable_key(KeyId=away_key)
@@ -234,7 +282,9 @@ def test_all_versions_of_a_replica_move_to_its_new_key(regions, home, away, name
     assert f"{key} is pending deletion." in regions.wait_for_status(name, "Failed")["StatusMessage"]
     home.replicate_secret_to_regions(SecretId=name, AddReplicaRegions=[{"Region": AWAY}])
     regions.wait_for_status(name, "InSync")
-    assert {label: away.get_secret_value(SecretId=name, VersionStage=label)["SecretString"] for label in values} == values
+    assert {
+        label: away.get_secret_value(SecretId=name, VersionStage=label)["SecretString"] for label in values
+    } == values
 
 
 def test_replicating_a_secret_needs_permission_to_decrypt_it(regions, home, name, value):
@@ -248,17 +298,24 @@ def test_replicating_a_secret_needs_permission_to_decrypt_it(regions, home, name
 def test_secret_with_a_cross_account_replica_is_not_overwritten(regions, home, away, name, value):
     other = neighbour(regions.away)
     primary = away.create_secret(Name=name, SecretString=value)["ARN"]
-    key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*"), let(ACCOUNT, "kms:Encrypt")))["KeyMetadata"]["Arn"]
+    key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*"), let(ACCOUNT, "kms:Encrypt")))["KeyMetadata"][
+        "Arn"
+    ]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     away.associate_cross_account_replica(SecretId=name, CrossAccountReplicaARN=replica)
-    home.create_secret(Name=name, SecretString="other", AddReplicaRegions=[{"Region": AWAY}], ForceOverwriteReplicaSecret=True)
+    home.create_secret(
+        Name=name, SecretString="other", AddReplicaRegions=[{"Region": AWAY}], ForceOverwriteReplicaSecret=True
+    )
     assert "already exists" in regions.wait_for_status(name, "Failed")["StatusMessage"]
     assert value_of(away, name) == value
 
 
 def test_promoted_replica_becomes_independent(regions, home, away, name, value):
     made = regions.replicated(name, value)
-    with refusal("InvalidParameterException", "Operation not permitted on a primary secret. Call must be made in replica secret's region."):
+    with refusal(
+        "InvalidParameterException",
+        "Operation not permitted on a primary secret. Call must be made in replica secret's region.",
+    ):
         home.stop_replication_to_replica(SecretId=name)
     stopped = away.stop_replication_to_replica(SecretId=name)
     assert stopped["ARN"] == made["ARN"].replace(HOME, AWAY)
@@ -286,15 +343,22 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
         away.put_secret_value(SecretId=name, SecretString="newer")
     finally:
         regions.heal()
-    wait_for(lambda: home.describe_secret(SecretId=name).get("PrimaryRegion") == AWAY, 60, "the former primary to hear of it")
+    wait_for(
+        lambda: home.describe_secret(SecretId=name).get("PrimaryRegion") == AWAY, 60, "the former primary to hear of it"
+    )
     with refusal("InvalidParameterException", READ_ONLY):
         home.put_secret_value(SecretId=name, SecretString="x")
     assert value_of(home, name) == "never arrived"
     finding = wait_for_finding(regions.home, "region-rejoin-needed", f"region {AWAY}")
     assert finding["severity"] == "critical" and "This is plan" in follow(finding)
-    assert f"conclave region rejoin {AWAY}" in wait_for_finding(regions.away, "region-not-rejoined", f"region {HOME}")["advice"]
+    assert (
+        f"conclave region rejoin {AWAY}"
+        in wait_for_finding(regions.away, "region-not-rejoined", f"region {HOME}")["advice"]
+    )
     assert f"Run: conclave region rejoin {AWAY}" in regions.operate(regions.home, "list")
-    assert "\x1b[31mrejoin\x1b[0m" in run_in_terminal("region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR="")
+    assert "\x1b[31mrejoin\x1b[0m" in run_in_terminal(
+        "region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR=""
+    )
     plan = json.loads(regions.operate(regions.home, "rejoin", AWAY, "--format", "json"))
     assert [row["lost_versions"] for row in plan["secrets"] if row["name"] == name] == [[late]]
     regions.wait_until_delivered(regions.away)
@@ -305,7 +369,9 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
 
     regions.wait_until_delivered(regions.home)
     away.put_secret_value(SecretId=kept, SecretString="forced")
-    away.replicate_secret_to_regions(SecretId=kept, AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True)
+    away.replicate_secret_to_regions(
+        SecretId=kept, AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True
+    )
     wait_for(lambda: value_of(home, kept) == "forced", ARRIVES_SECONDS, "the secret that was kept to be overwritten")
     wait_for_no_finding(regions.home, "region-rejoin-needed")
     wait_for_no_finding(regions.away, "region-not-rejoined")
@@ -315,7 +381,10 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
 def test_replicas_must_be_removed_before_their_primary_is_deleted(regions, home, away, name, value):
     made = regions.replicated(name, value)
     for options in ({}, {"ForceDeleteWithoutRecovery": True}):
-        with refusal("InvalidParameterException", f"You can't delete secret {made['ARN']} that still has replica regions [{AWAY}]."):
+        with refusal(
+            "InvalidParameterException",
+            f"You can't delete secret {made['ARN']} that still has replica regions [{AWAY}].",
+        ):
             home.delete_secret(SecretId=name, **options)
     # Terraform makes these two calls back to back, without waiting in between.
     assert home.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])["ReplicationStatus"] == []
@@ -336,7 +405,9 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
     same, changed, removed, moved, added = (new_name() for _ in range(5))
     for name in (same, changed, removed, moved):
         regions.replicated(name, "old")
-    assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", regions.away.data).returncode == 0
+    assert (
+        conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", regions.away.data).returncode == 0
+    )
     home.put_secret_value(SecretId=changed, SecretString="new")
     home.remove_regions_from_replication(SecretId=removed, RemoveReplicaRegions=[AWAY])
     regions.replicated(added, "new")
@@ -358,7 +429,11 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
     home.put_secret_value(SecretId=removed, SecretString="new")
     home.replicate_secret_to_regions(SecretId=removed, AddReplicaRegions=[{"Region": AWAY}])
     expected = {same: "old", changed: "new", removed: "new", moved: "own", added: "new"}
-    wait_for(lambda: {name: value_of(away, name) for name in expected} == expected, 60, "the replicas to be as their primaries")
+    wait_for(
+        lambda: {name: value_of(away, name) for name in expected} == expected,
+        60,
+        "the replicas to be as their primaries",
+    )
 
 
 def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
@@ -373,6 +448,10 @@ def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
         wait_for(lambda: value_of(new, "theirs") == value, ARRIVES_SECONDS, "the replica to arrive")
         kms.disable_key(KeyId=key)
         old.put_secret_value(SecretId="theirs", SecretString="newer")
-        wait_for(lambda: "can't encrypt" in str(old.describe_secret(SecretId="theirs")), ARRIVES_SECONDS, "the replica to fail")
+        wait_for(
+            lambda: "can't encrypt" in str(old.describe_secret(SecretId="theirs")),
+            ARRIVES_SECONDS,
+            "the replica to fail",
+        )
     finally:
         regions.end()

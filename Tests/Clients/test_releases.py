@@ -1,4 +1,5 @@
 """The current release can open the data directory, log and snapshot that each release wrote."""
+
 from __future__ import annotations
 
 import shutil
@@ -42,7 +43,10 @@ def check_identities(node: Node, told: dict) -> None:
         assert as_json(identities.everybody(node)) == told["identities"]
         assert identities.as_somebody(node, told["user"]).get_secret_value(SecretId="shared")["SecretString"] == "a"
     if "function" in told:
-        assert node.client(service="lambda").get_function(FunctionName=told["function"])["Configuration"]["Handler"] == "conclave.generated"
+        assert (
+            node.client(service="lambda").get_function(FunctionName=told["function"])["Configuration"]["Handler"]
+            == "conclave.generated"
+        )
 
 
 def is_migrated(node: Node) -> bool:
@@ -67,7 +71,15 @@ def test_old_snapshot_restores_with_all_its_data(left: Any) -> None:
     shutil.move(node.data / "seal.key", node.directory / "seal.key")
     shutil.rmtree(node.data)
     done = conclave(
-        "operator", "snapshot", "restore", node.directory / "snapshot", "--data-dir", node.data, "--seal-key-file", node.directory / "seal.key")
+        "operator",
+        "snapshot",
+        "restore",
+        node.directory / "snapshot",
+        "--data-dir",
+        node.data,
+        "--seal-key-file",
+        node.directory / "seal.key",
+    )
     assert done.returncode == 0, done.stderr
     # The upgrade can be held before the restored node first starts.
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
@@ -92,7 +104,12 @@ def test_upgrade_reports_which_node_it_waits_for(left: Any) -> None:
     second.secret_access_key = node.secret_access_key
     try:
         second.start(options=["--join", node.peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
-        wait_for(lambda: [row["voter"] for row in read_status(node.data)["nodes"]] == [True, True], START_SECONDS, "node 2 to vote", every=0.2)
+        wait_for(
+            lambda: [row["voter"] for row in read_status(node.data)["nodes"]] == [True, True],
+            START_SECONDS,
+            "node 2 to vote",
+            every=0.2,
+        )
         assert second.stop() == 0
         done = conclave("cluster", "upgrade", "--activate", "--data-dir", node.data)
         assert done.returncode == 1 and "Node 2 does not answer" in done.stdout, done

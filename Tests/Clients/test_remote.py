@@ -1,6 +1,7 @@
 """Read-only admin commands run from another machine: they use the API, need their own permissions, and see only the
 caller's account.
 """
+
 from __future__ import annotations
 
 import base64
@@ -43,8 +44,12 @@ ACTION_BY_COMMAND = {
 
 def remote_environment(node: Node, who: Identity) -> dict:
     return {
-        "AWS_ENDPOINT_URL": node.endpoint, "AWS_CA_BUNDLE": node.ca_file, "AWS_REGION": node.region,
-        "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"]}
+        "AWS_ENDPOINT_URL": node.endpoint,
+        "AWS_CA_BUNDLE": node.ca_file,
+        "AWS_REGION": node.region,
+        "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"],
+    }
 
 
 def remote(node: Node, who: Identity, *arguments: object) -> subprocess.CompletedProcess:
@@ -62,7 +67,9 @@ def json_lines(done: subprocess.CompletedProcess) -> list[dict]:
 
 def call(node: Node, who: Identity, operation: str, members: dict):
     key = who.credentials
-    by = with_options(node.signer, service="conclave", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
+    by = with_options(
+        node.signer, service="conclave", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"]
+    )
     return node.call(None, members, by=by, signed=[("X-Amz-Target", f"Conclave.{operation}")])
 
 
@@ -71,7 +78,9 @@ def create_named_user(node: Node, name: str, *actions: str, of: Identity | None 
     iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
     arn = iam.create_user(UserName=name, Path="/people/")["User"]["Arn"]
     if actions:
-        iam.put_user_policy(UserName=name, PolicyName=f"work-of-{name}", PolicyDocument=document(list(actions), Resource="*"))
+        iam.put_user_policy(
+            UserName=name, PolicyName=f"work-of-{name}", PolicyDocument=document(list(actions), Resource="*")
+        )
     else:
         iam.attach_user_policy(UserName=name, PolicyArn=AUDITOR_POLICY)
     return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
@@ -89,19 +98,33 @@ def world(tmp_path_factory):
         sm = node.client()
         iam = node.client(service="iam")
         value = new_value()
-        arns = {name: sm.create_secret(Name=name, SecretString=value)["ARN"] for name in ("prod/payments/db", "prod/payments/api", "prod/web")}
+        arns = {
+            name: sm.create_secret(Name=name, SecretString=value)["ARN"]
+            for name in ("prod/payments/db", "prod/payments/api", "prod/web")
+        }
         ann = create_named_user(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole")
         auditor = create_named_user(node, "auditor")
-        role = iam.create_role(RoleName="Deployer", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))["Role"]["Arn"]
-        iam.put_role_policy(RoleName="Deployer", PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
-        session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="job")["Credentials"]
+        role = iam.create_role(
+            RoleName="Deployer", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
+        )["Role"]["Arn"]
+        iam.put_role_policy(
+            RoleName="Deployer",
+            PolicyName="read",
+            PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
+        )
+        session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="job")[
+            "Credentials"
+        ]
         for each, name in zip(cluster.nodes, arns):
             as_somebody(each, ann.credentials).get_secret_value(SecretId=name)
         as_somebody(node, session).get_secret_value(SecretId="prod/web")
 
         other = neighbour(node)
-        key = other.kms.create_key(Policy=json.dumps({"Version": "2012-10-17", "Statement": [
-            let(other.arn, "kms:*"), let(ACCOUNT, "kms:Decrypt")]}))["KeyMetadata"]["Arn"]
+        key = other.kms.create_key(
+            Policy=json.dumps(
+                {"Version": "2012-10-17", "Statement": [let(other.arn, "kms:*"), let(ACCOUNT, "kms:Decrypt")]}
+            )
+        )["KeyMetadata"]["Arn"]
         theirs = other.sm.create_secret(Name="theirs", SecretString=new_value(), KmsKeyId=key)["ARN"]
         sharing = document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
         other.sm.put_resource_policy(SecretId=theirs, ResourcePolicy=sharing)
@@ -111,8 +134,17 @@ def world(tmp_path_factory):
         assert local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
         wait_for(lambda: list(shared.glob("*.snapshot")), 30, "a snapshot")
         yield SimpleNamespace(
-            cluster=cluster, node=node, arns=arns, value=value, ann=ann, auditor=auditor, other=other, theirs=theirs, shared=shared,
-            tenant=create_named_user(node, "tenant", of=other))
+            cluster=cluster,
+            node=node,
+            arns=arns,
+            value=value,
+            ann=ann,
+            auditor=auditor,
+            other=other,
+            theirs=theirs,
+            shared=shared,
+            tenant=create_named_user(node, "tenant", of=other),
+        )
     finally:
         cluster.end()
 
@@ -120,10 +152,24 @@ def world(tmp_path_factory):
 def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
     node = world.cluster.nodes[2]
     auditor = world.auditor
-    done = remote(node, auditor, "audit", "search", "--secret", "prod/payments/*", "--action", "get-secret-value", "--since", "yesterday")
+    done = remote(
+        node,
+        auditor,
+        "audit",
+        "search",
+        "--secret",
+        "prod/payments/*",
+        "--action",
+        "get-secret-value",
+        "--since",
+        "yesterday",
+    )
     assert done.returncode == 0, done.stderr
     rows = [line.split() for line in done.stdout.splitlines()[1:]]
-    assert [(row[2], row[-1]) for row in rows] == [(world.ann.arn, "prod/payments/db"), (world.ann.arn, "prod/payments/api")]
+    assert [(row[2], row[-1]) for row in rows] == [
+        (world.ann.arn, "prod/payments/db"),
+        (world.ann.arn, "prod/payments/api"),
+    ]
     [use] = json_lines(remote(node, auditor, "secret", "usage", "prod/payments/db", "--format", "json"))[0]["secrets"]
     assert use["readers"] == [world.ann.arn]
     parameters = as_somebody(node, auditor.credentials, "ssm")
@@ -159,20 +205,29 @@ def test_command_needs_its_permission_and_matches_the_local_output(world, comman
         """Returns the result without the counters that change with every call."""
         assert done.stdout, done.stderr
         if command[-1] == "verify":
-            return done.returncode, [(row["node"], row["state"], row["first_record"]) for row in json.loads(done.stdout)["nodes"]]
+            return done.returncode, [
+                (row["node"], row["state"], row["first_record"]) for row in json.loads(done.stdout)["nodes"]
+            ]
         if command[0] == "cluster":
             return done.returncode, [(row["id"], row["role"], sorted(row)) for row in json.loads(done.stdout)["nodes"]]
         return done.returncode, done.stdout.replace(f"--data-dir {node.data}", "--data-dir DIRECTORY"), done.stderr
 
     # Comparing JSON is enough, since the text output is rendered from the same answer.
     arguments = (*command, "--format", "json")
-    wait_for(lambda: stable_output(remote(node, entitled, *arguments)) == stable_output(local(node, *arguments)), 20, "the same over both ways")
+    wait_for(
+        lambda: stable_output(remote(node, entitled, *arguments)) == stable_output(local(node, *arguments)),
+        20,
+        "the same over both ways",
+    )
 
 
 @LONG
 def test_audit_search_accepts_patterns_and_informal_names(world):
     def found(*options: str) -> list[str]:
-        return [record["requestParameters"]["secretId"] for record in records(world.node, *READ_FILTER, "--outcome", "ok", *options)]
+        return [
+            record["requestParameters"]["secretId"]
+            for record in records(world.node, *READ_FILTER, "--outcome", "ok", *options)
+        ]
 
     everything = list(world.arns)
     assert found("--secret", "prod/*/??") == found("--secret", world.node.arn("*/db")) == everything[:1]
@@ -184,7 +239,12 @@ def test_audit_search_accepts_patterns_and_informal_names(world):
     assert found("--principal", "role/ann") == found("--principal", "root") == []
     for action in ("createsecret", "SecretsManager:CREATESECRET", "create-secret", "secretsmanager:Create*"):
         assert len(records(world.node, "--action", action, "--principal", "root")) == 4, action
-    assert records(world.node, "--action", "setclusteraccount", "--since", "Yesterday")[0]["additionalEventData"]["account"] == ACCOUNT
+    assert (
+        records(world.node, "--action", "setclusteraccount", "--since", "Yesterday")[0]["additionalEventData"][
+            "account"
+        ]
+        == ACCOUNT
+    )
     assert "not a time" in refusal(local(world.node, "audit", "search", "--since", "tomorrow"))
     assert "too long" in refusal(local(world.node, "audit", "search", "--secret", "*" * 300))
     uses = json_lines(local(world.node, "secret", "usage", "prod/payments/*", "--format", "json"))[0]["secrets"]
@@ -204,12 +264,17 @@ def test_pagination_returns_each_record_once_with_opaque_tokens(world):
             # Every node accepts a token that another node issued.
             more = {**query, "next_token": page["next_token"]}
             page = json.loads(call(world.cluster.nodes[len(found) % 3], world.auditor, "SearchAuditRecords", more).body)
-        assert found[::1 if order == "oldest" else -1] == [record["eventID"] for record in records(world.node, *READ_FILTER)]
+        assert found[:: 1 if order == "oldest" else -1] == [
+            record["eventID"] for record in records(world.node, *READ_FILTER)
+        ]
     assert b"positions" not in base64.b64decode(token)
     for who, members, code in (
-        (world.tenant, {**query, "next_token": token}, "InvalidNextToken"), (world.auditor, {"next_token": token}, "InvalidNextToken"),
-        (world.auditor, {"Secret": "x"}, "no member 'Secret'"), (world.auditor, {"limit": "1"}, "ValidationException"),
-        (world.auditor, {"limit": 0}, "InvalidRequest"), (world.auditor, {"secret": "a" * 20_000}, "ValidationException"),
+        (world.tenant, {**query, "next_token": token}, "InvalidNextToken"),
+        (world.auditor, {"next_token": token}, "InvalidNextToken"),
+        (world.auditor, {"Secret": "x"}, "no member 'Secret'"),
+        (world.auditor, {"limit": "1"}, "ValidationException"),
+        (world.auditor, {"limit": 0}, "InvalidRequest"),
+        (world.auditor, {"secret": "a" * 20_000}, "ValidationException"),
     ):
         answer = call(world.node, who, "SearchAuditRecords", members)
         assert answer.status == 400 and code.encode() in answer.body, answer.body
@@ -220,7 +285,10 @@ def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
     node = world.node
     follower = user(node, "conclave:SearchAuditRecords")
     environment = {**node.client_environment(), **remote_environment(node, follower)}
-    with output.open("w") as file, subprocess.Popen([node.binary, "audit", "tail"], stdout=file, env=environment) as tail:
+    with (
+        output.open("w") as file,
+        subprocess.Popen([node.binary, "audit", "tail"], stdout=file, env=environment) as tail,
+    ):
         try:
             wait_for(lambda: len(output.read_text().splitlines()) >= 10, 30, "the last ten records")
             world.cluster.nodes[1].client().get_random_password()
@@ -231,7 +299,11 @@ def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
     query = {"order": "follow", "principal": follower.arn}
     pages = [json.loads(call(node, follower, "SearchAuditRecords", query).body)]
     for _ in range(3):
-        pages.append(json.loads(call(node, follower, "SearchAuditRecords", {**query, "next_token": pages[-1]["next_token"]}).body))
+        pages.append(
+            json.loads(
+                call(node, follower, "SearchAuditRecords", {**query, "next_token": pages[-1]["next_token"]}).body
+            )
+        )
     assert [len(page["records"]) for page in pages] == [0, 1, 0, 0]
 
 
@@ -240,7 +312,15 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     tenant = world.tenant
     number = world.other.arn.split(":")[4]
     reports = {}
-    for command in ("status", "cluster status", "region list", "secret usage", "audit cost", "audit verify", "audit export"):
+    for command in (
+        "status",
+        "cluster status",
+        "region list",
+        "secret usage",
+        "audit cost",
+        "audit verify",
+        "audit export",
+    ):
         done = remote(node, tenant, *command.split(), "--format", "json")
         reports[command] = json_lines(done)[0]
         for word in ("prod/", "Ann", "Deployer", "auditor", "state_hash", "_record", '"conclave":{', str(node.data)):
@@ -251,8 +331,11 @@ def test_a_second_account_sees_nothing_of_the_first(world):
 
     [read] = export("--action", "BatchGetSecretValue", "--secret", "th*")
     events = as_somebody(node, tenant.credentials, "cloudtrail").lookup_events(
-        LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "BatchGetSecretValue"}])["Events"]
-    assert [read] == [json.loads(event["CloudTrailEvent"]) for event in events] and read["userIdentity"]["type"] == "AWSAccount"
+        LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "BatchGetSecretValue"}]
+    )["Events"]
+    assert [read] == [json.loads(event["CloudTrailEvent"]) for event in events] and read["userIdentity"][
+        "type"
+    ] == "AWSAccount"
     # Filters must not match the fields that are redacted for this account.
     assert export("--secret", "prod/*") == export("--secret", "prod/web") == []
     assert export("--principal", "ann") == export("--principal", world.ann.arn) == []
@@ -265,7 +348,10 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     report = reports["status"]
     assert "cluster" not in report and report["findings"] == [] and "cluster account set" in report["notice"]
     assert "cluster account set" in refusal(remote(node, tenant, "operator", "snapshot", "list"))
-    assert all(b"cluster account set" in call(node, tenant, operation, {}).body for operation in ("DescribeBackups", "ListSeals"))
+    assert all(
+        b"cluster account set" in call(node, tenant, operation, {}).body
+        for operation in ("DescribeBackups", "ListSeals")
+    )
 
     def error_of(*arguments: str) -> str:
         return refusal(remote(node, tenant, *arguments))
@@ -277,12 +363,31 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     assert explain("ann", "theirs").replace("ann", "none") == explain("none", "theirs")
     assert error_of("secret", "usage", "prod/web").replace("prod/web", "none") == error_of("secret", "usage", "none")
     reference = f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{world.arns['prod/web']}"
-    assert len({
-        explain(world.ann.arn, "theirs"), explain(world.ann.arn + "x", "theirs"), explain("tenant", world.arns["prod/web"]),
-        explain("tenant", node.arn("none"))}) == 1
+    assert (
+        len(
+            {
+                explain(world.ann.arn, "theirs"),
+                explain(world.ann.arn + "x", "theirs"),
+                explain("tenant", world.arns["prod/web"]),
+                explain("tenant", node.arn("none")),
+            }
+        )
+        == 1
+    )
     # As in the real call, the secret name in a reference ends at the first colon, so it cannot address another
     # account's secret.
-    output = remote(node, tenant, "access", "explain", "--principal", "root", "--action", "ssm:GetParameter", "--resource", reference).stdout
+    output = remote(
+        node,
+        tenant,
+        "access",
+        "explain",
+        "--principal",
+        "root",
+        "--action",
+        "ssm:GetParameter",
+        "--resource",
+        reference,
+    ).stdout
     assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in output
 
 
@@ -290,23 +395,42 @@ def test_only_the_cluster_account_sees_other_accounts(world):
     node = world.node
     explain_command = ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
     foreign = world.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
-    world.other.kms.put_key_policy(KeyId=foreign, PolicyName="default", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
-        let(world.other.arn, "kms:*"), let(ACCOUNT, "kms:*"), let(world.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement")]}))
+    world.other.kms.put_key_policy(
+        KeyId=foreign,
+        PolicyName="default",
+        Policy=json.dumps(
+            {
+                "Version": "2012-10-17",
+                "Statement": [
+                    let(world.other.arn, "kms:*"),
+                    let(ACCOUNT, "kms:*"),
+                    let(world.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement"),
+                ],
+            }
+        ),
+    )
     node.client().create_secret(Name="lent", SecretString=new_value(), KmsKeyId=foreign)
 
     def sees_all() -> list[bool]:
         return [
-            "theirs" in remote(node, world.auditor, "secret", "usage").stdout, "tenant" in remote(node, world.auditor, "audit", "export").stdout,
+            "theirs" in remote(node, world.auditor, "secret", "usage").stdout,
+            "tenant" in remote(node, world.auditor, "audit", "export").stdout,
             "TheirStatement" in remote(node, world.auditor, *explain_command, "lent").stdout,
-            remote(node, world.auditor, "operator", "snapshot", "list").returncode == 0]
+            remote(node, world.auditor, "operator", "snapshot", "list").returncode == 0,
+        ]
 
     try:
         assert sees_all() == [True] * 4
-        [listed] = json_lines(remote(node, world.auditor, "operator", "snapshot", "list", "--format", "json"))[0]["snapshots"]
+        [listed] = json_lines(remote(node, world.auditor, "operator", "snapshot", "list", "--format", "json"))[0][
+            "snapshots"
+        ]
         assert (world.shared / listed["file"]).stat().st_size == listed["bytes"]
         assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
         backups = call(node, world.auditor, "DescribeBackups", {}).json
-        assert backups == json_lines(local(node, "operator", "snapshot", "schedule", "--format", "json"))[0] and backups["saved_at"]
+        assert (
+            backups == json_lines(local(node, "operator", "snapshot", "schedule", "--format", "json"))[0]
+            and backups["saved_at"]
+        )
         seals = call(node, world.auditor, "ListSeals", {}).json["seals"]
         assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
         assert "no account 000000000009" in refusal(local(node, "cluster", "account", "set", "000000000009"))
@@ -321,10 +445,15 @@ def test_only_the_cluster_account_sees_other_accounts(world):
 
 def test_a_finding_about_a_secret_needs_the_right_to_describe_it(world):
     node = world.node
-    arn = world.other.sm.create_secret(Name="dated", SecretString="x", Tags=[{"Key": "conclave:expires", "Value": "not a date"}])["ARN"]
+    arn = world.other.sm.create_secret(
+        Name="dated", SecretString="x", Tags=[{"Key": "conclave:expires", "Value": "not a date"}]
+    )["ARN"]
 
     def subjects(who: Identity) -> list[str]:
-        return [finding["subject"] for finding in json.loads(remote(node, who, "status", "--format", "json").stdout)["findings"]]
+        return [
+            finding["subject"]
+            for finding in json.loads(remote(node, who, "status", "--format", "json").stdout)["findings"]
+        ]
 
     try:
         wait_for(lambda: subjects(world.tenant) == [arn], 30, "the finding")
@@ -361,17 +490,34 @@ def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_pat
     assert "--endpoint-url" in refusal(conclave(*command))
     file = tmp_path / "credentials"
     key = world.auditor.credentials
-    file.write_text(f"[audit]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
+    file.write_text(
+        f"[audit]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n"
+    )
     file.chmod(0o600)
-    assert conclave(*command, "--profile", "audit", AWS_SHARED_CREDENTIALS_FILE=str(file), **unauthorized).returncode == 0
+    assert (
+        conclave(*command, "--profile", "audit", AWS_SHARED_CREDENTIALS_FILE=str(file), **unauthorized).returncode == 0
+    )
     assert len(records(node, "--action", "ListRegions", "--principal", "auditor", "--outcome", "ok")) >= 1
 
 
-@pytest.mark.parametrize("command", [
-    "audit off", "audit repair", "cluster remove --node 3", "cluster account unset", "operator rotate-keys", "operator snapshot save file",
-    "operator seal list", "account create"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "audit off",
+        "audit repair",
+        "cluster remove --node 3",
+        "cluster account unset",
+        "operator rotate-keys",
+        "operator snapshot save file",
+        "operator seal list",
+        "account create",
+    ],
+)
 def test_local_only_commands_reject_an_endpoint(world, command):
-    for done in (conclave(*command.split(), "--endpoint-url", world.node.endpoint), remote(world.node, world.auditor, *command.split())):
+    for done in (
+        conclave(*command.split(), "--endpoint-url", world.node.endpoint),
+        remote(world.node, world.auditor, *command.split()),
+    ):
         assert done.returncode != 0 and "does not work over the API" in done.stderr, done.stderr
 
 
@@ -393,7 +539,12 @@ def test_status_works_without_a_quorum(world):
     for other in others:
         other.kill()
     with ThreadPoolExecutor() as pool:
-        status, cluster = pool.map(lambda command: remote(node, world.auditor, *command, "--format", "json"), [("status",), ("cluster", "status")])
+        status, cluster = pool.map(
+            lambda command: remote(node, world.auditor, *command, "--format", "json"),
+            [("status",), ("cluster", "status")],
+        )
     assert status.returncode == 1 and json.loads(status.stdout)["findings"][0]["severity"] == "critical", status.stderr
     assert cluster.returncode == 2 and json.loads(cluster.stdout)["health"] == "no quorum", cluster.stderr
-    assert [remote(others[0], world.auditor, *command).returncode for command in (("status",), ("cluster", "status"))] == [3, 3]
+    assert [
+        remote(others[0], world.auditor, *command).returncode for command in (("status",), ("cluster", "status"))
+    ] == [3, 3]

@@ -1,4 +1,5 @@
 """A node verifies its state file, never grants access because of corruption, and repairs itself from a peer."""
+
 from __future__ import annotations
 
 import json
@@ -58,7 +59,10 @@ def verify(node, *options):
 
 
 def verify_results(node):
-    return {row["id"]: (row["result"], row["comparison"]) for row in json.loads(verify(node, "--format", "json").stdout)["nodes"]}
+    return {
+        row["id"]: (row["result"], row["comparison"])
+        for row in json.loads(verify(node, "--format", "json").stdout)["nodes"]
+    }
 
 
 def test_healthy_cluster_verifies_as_equal_under_load(healthy_cluster):
@@ -71,7 +75,10 @@ def test_healthy_cluster_verifies_as_equal_under_load(healthy_cluster):
     assert done.returncode == 0 and done.stdout.count("verified, and equal") == 3, done.stdout
     summary = findings.status(node)["cluster"]["verification"]
     assert summary["comparison"] == "equal" and summary["unverified"] == []
-    assert f"Stored data: verified at {summary['verified_at']}; equal on all nodes." in conclave("status", "--data-dir", node.data).stdout
+    assert (
+        f"Stored data: verified at {summary['verified_at']}; equal on all nodes."
+        in conclave("status", "--data-dir", node.data).stdout
+    )
 
 
 def test_bit_flip_does_not_lift_a_deny_and_is_repaired_at_startup(healthy_cluster):
@@ -133,7 +140,9 @@ DAMAGE_CASES = {
 }
 
 
-@pytest.mark.parametrize("case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in DAMAGE_CASES])
+@pytest.mark.parametrize(
+    "case", [case if case == "a zeroed header" else pytest.param(case, marks=LONG) for case in DAMAGE_CASES]
+)
 def test_each_kind_of_damage_is_repaired_before_the_node_serves(healthy_cluster, case):
     cluster, guarded = healthy_cluster
     node = cluster.leader_and_others()[1][0]
@@ -142,7 +151,10 @@ def test_each_kind_of_damage_is_repaired_before_the_node_serves(healthy_cluster,
     node.start(same_port=True)
     assert "repair" in verdict(node)
     guarded.check(node)
-    assert node.client(service="ssm").get_parameter(Name="/app/setting", WithDecryption=True)["Parameter"]["Value"] == "three"
+    assert (
+        node.client(service="ssm").get_parameter(Name="/app/setting", WithDecryption=True)["Parameter"]["Value"]
+        == "three"
+    )
 
 
 def test_node_restarts_and_repairs_itself_after_a_page_crashes_lmdb(healthy_cluster):
@@ -200,7 +212,7 @@ def test_verification_detects_a_stale_page(healthy_cluster):
     old = before.rows["values"][-1].page
     page = now.rows["values"][-1].page
     # Simulate a lost write: the page has the right page number, but older rows.
-    now.write(page * PAGE_BYTES + 8, before.content[old * PAGE_BYTES + 8:(old + 1) * PAGE_BYTES])
+    now.write(page * PAGE_BYTES + 8, before.content[old * PAGE_BYTES + 8 : (old + 1) * PAGE_BYTES])
     node.resume()
     done = verify(leader)
     assert done.returncode == 1 and f"Node {cluster.number(node)}: damaged" in done.stdout
@@ -219,8 +231,18 @@ def test_two_damaged_nodes_repair_from_the_intact_one_without_a_quorum(healthy_c
     wait_for(lambda: all(map(verdict, others)), START_SECONDS, "the verdicts")
     if IS_LONG:
         wait_for(lambda: (others[0].data / "ops-address").exists(), START_SECONDS, "the health endpoint")
-        wait_for(lambda: "it is damaged too" in verify(others[0]).stdout, START_SECONDS, "the other node in the answer", every=0.3)
-        wait_for(lambda: "is damaged too" in findings.shown(others[0], "state-damaged")[0]["text"], START_SECONDS, "the obstacle", every=0.5)
+        wait_for(
+            lambda: "it is damaged too" in verify(others[0]).stdout,
+            START_SECONDS,
+            "the other node in the answer",
+            every=0.3,
+        )
+        wait_for(
+            lambda: "is damaged too" in findings.shown(others[0], "state-damaged")[0]["text"],
+            START_SECONDS,
+            "the obstacle",
+            every=0.5,
+        )
         assert not is_healthy(others[0]) and guarded.answer(others[0], guarded.root) == "down"
     source.start(same_port=True)
     for node in others:
@@ -238,7 +260,9 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
         assert node.stop() == 0
         hide_resource_policy(node)
         node.start(same_port=True, wait=waits)
-    wait_for(lambda: "second time" in str(findings.shown(leader, "state-damaged")), START_SECONDS, "the finding", every=0.5)
+    wait_for(
+        lambda: "second time" in str(findings.shown(leader, "state-damaged")), START_SECONDS, "the finding", every=0.5
+    )
     assert wait_for_finding(leader, "state-damaged", f"node {number}")["severity"] == "critical"
     assert read_status(leader.data)["tolerated_losses"] == 0
     # The node stays marked as damaged across a restart, even after a second flip of the bit makes the file look intact.
@@ -269,7 +293,9 @@ def test_single_node_recovers_from_its_log_or_once_the_file_is_intact_again(make
     (node.data / "state-damage").unlink()
     hide_resource_policy(node)
     node.start(wait=False)
-    assert "restore --salvage" in wait_for(lambda: "cannot be repaired" in node.log_tail(3) and node.log_tail(3), START_SECONDS, "the verdict")
+    assert "restore --salvage" in wait_for(
+        lambda: "cannot be repaired" in node.log_tail(3) and node.log_tail(3), START_SECONDS, "the verdict"
+    )
     assert "there is no node 9" in refusal(verify(node, "--repair-from", 9, "--accept-data-loss"))
     assert node.stop() == 0
     hide_resource_policy(node)
@@ -343,8 +369,16 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(t
             assert verify_results(good)[number] == ("passed", "differs")
             assert good.stop() == 0
             good.start(same_port=True, wait=False)
-            assert wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer") == "503"
-            wait_for(lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout, START_SECONDS, "the plan", every=0.3)
+            assert (
+                wait_for(lambda: guarded.answer(good, guarded.root).replace("down", ""), START_SECONDS, "an answer")
+                == "503"
+            )
+            wait_for(
+                lambda: "serves no clients until" in verify(good, "--repair-from", number).stdout,
+                START_SECONDS,
+                "the plan",
+                every=0.3,
+            )
             assert verify(good, "--repair-from", number, "--accept-data-loss").returncode == 0
         for node in bad:
             wait_until_repaired(node)

@@ -1,6 +1,7 @@
 """Replication must not bypass permissions in another region, hold back a revocation, or destroy a former primary's
 history.
 """
+
 from __future__ import annotations
 
 import json
@@ -71,7 +72,9 @@ def mixed_releases(tmp_path: Path) -> Iterator[Regions]:
 
 def user_with_policy(node: Node, *statements: dict) -> Identity:
     somebody = user(node)
-    node.client(service="iam").put_user_policy(UserName=somebody.credentials["UserName"], PolicyName="own", PolicyDocument=policy(*statements))
+    node.client(service="iam").put_user_policy(
+        UserName=somebody.credentials["UserName"], PolicyName="own", PolicyDocument=policy(*statements)
+    )
     return somebody
 
 
@@ -85,6 +88,7 @@ def read(node: Node, name: str, **members: str) -> str | None:
 
 def settled_status(node: Node, name: str) -> dict:
     """Waits until the other region has answered, then returns the status of the secret's only replica."""
+
     def answered() -> dict | None:
         row = node.client().describe_secret(SecretId=name)["ReplicationStatus"][0]
         return row if row["Status"] != "InProgress" and "has not taken" not in row["StatusMessage"] else None
@@ -93,28 +97,50 @@ def settled_status(node: Node, name: str) -> dict:
 
 
 def version_ids(node: Node, name: str) -> set[str]:
-    return {row["VersionId"] for row in node.client().list_secret_version_ids(SecretId=name, IncludeDeprecated=True, MaxResults=100)["Versions"]}
+    return {
+        row["VersionId"]
+        for row in node.client().list_secret_version_ids(SecretId=name, IncludeDeprecated=True, MaxResults=100)[
+            "Versions"
+        ]
+    }
 
 
-@pytest.mark.parametrize(("own", "theirs"), [
-    pytest.param([ALLOW_HOME_REGION], None, id="no right in that region"),
-    pytest.param([ALLOW_ALL, deny(Condition={"StringNotEquals": {"aws:RequestedRegion": HOME}})], None, id="a Deny of other regions"),
-    pytest.param([ALLOW_ALL, deny(Condition={"StringEquals": {"aws:ResourceTag/tier": "gold"}})], None, id="a Deny by its tags"),
-    pytest.param([ALLOW_ALL], "secretsmanager:*", id="its policy denies the caller"),
-    pytest.param([ALLOW_ALL], "secretsmanager:DeleteSecret", id="its policy denies deletion"),
-    pytest.param([ALLOW_ALL], "secretsmanager:PutSecretValue", id="its policy denies writes"),
-])
+@pytest.mark.parametrize(
+    ("own", "theirs"),
+    [
+        pytest.param([ALLOW_HOME_REGION], None, id="no right in that region"),
+        pytest.param(
+            [ALLOW_ALL, deny(Condition={"StringNotEquals": {"aws:RequestedRegion": HOME}})],
+            None,
+            id="a Deny of other regions",
+        ),
+        pytest.param(
+            [ALLOW_ALL, deny(Condition={"StringEquals": {"aws:ResourceTag/tier": "gold"}})],
+            None,
+            id="a Deny by its tags",
+        ),
+        pytest.param([ALLOW_ALL], "secretsmanager:*", id="its policy denies the caller"),
+        pytest.param([ALLOW_ALL], "secretsmanager:DeleteSecret", id="its policy denies deletion"),
+        pytest.param([ALLOW_ALL], "secretsmanager:PutSecretValue", id="its policy denies writes"),
+    ],
+)
 def test_forced_replica_needs_permission_to_overwrite_the_existing_secret(regions, name, own, theirs):
     away = regions.away.client()
     caller = user_with_policy(regions.home, *own)
     away.create_secret(Name=name, SecretString="theirs", Tags=[{"Key": "tier", "Value": "gold"}])
     if theirs:
-        wait_for(lambda: outcome(as_somebody(regions.away, caller.credentials).list_secrets) == "ok", ARRIVES_SECONDS, "the user to arrive")
+        wait_for(
+            lambda: outcome(as_somebody(regions.away, caller.credentials).list_secrets) == "ok",
+            ARRIVES_SECONDS,
+            "the user to arrive",
+        )
         away.put_resource_policy(SecretId=name, ResourcePolicy=policy(deny(theirs, Principal={"AWS": caller.arn})))
     caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
     row = settled_status(regions.home, name)
     assert (row["Status"], read(regions.away, name)) == ("Failed", "theirs")
-    assert row["StatusMessage"].endswith(f"already exists in region {AWAY}. The caller is not authorized to overwrite it.")
+    assert row["StatusMessage"].endswith(
+        f"already exists in region {AWAY}. The caller is not authorized to overwrite it."
+    )
     caller.sm.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
     regions.wait_until_delivered(regions.home)
     assert read(regions.away, name) == "theirs"
@@ -170,12 +196,23 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
     def secret_state() -> tuple:
         described = away.describe_secret(SecretId=name)
         facts = [described[member] for member in ("ARN", "Description", "Tags", "VersionIdsToStages")]
-        return facts, away.get_resource_policy(SecretId=name)["ResourcePolicy"], version_ids(separate_regions.away, name)
+        return (
+            facts,
+            away.get_resource_policy(SecretId=name)["ResourcePolicy"],
+            version_ids(separate_regions.away, name),
+        )
 
     before = secret_state()
     caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
-    assert (settled_status(separate_regions.home, name)["Status"], read(separate_regions.away, name), read(separate_regions.away, first["ARN"])) == ("InSync", "mine", None)
-    assert [(row["arn"], row["replaced_by"]) for row in separate_regions.ask(separate_regions.away, "replaced", "list")["secrets"]] == [(first["ARN"], HOME)]
+    assert (
+        settled_status(separate_regions.home, name)["Status"],
+        read(separate_regions.away, name),
+        read(separate_regions.away, first["ARN"]),
+    ) == ("InSync", "mine", None)
+    assert [
+        (row["arn"], row["replaced_by"])
+        for row in separate_regions.ask(separate_regions.away, "replaced", "list")["secrets"]
+    ] == [(first["ARN"], HOME)]
     restore = ("region", "replaced", "restore", first["ARN"], "--data-dir", separate_regions.away.data)
     assert "another secret has the name" in refusal(conclave(*restore))
 
@@ -185,7 +222,10 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
     assert rotated.returncode == 0, rotated.stderr
     assert conclave(*restore).returncode == 0
     assert secret_state() == before
-    assert (read(separate_regions.away, name), read(separate_regions.away, name, VersionId=first["VersionId"])) == ("3", "0")
+    assert (read(separate_regions.away, name), read(separate_regions.away, name, VersionId=first["VersionId"])) == (
+        "3",
+        "0",
+    )
     assert "no replaced secret has that ARN" in refusal(conclave(*restore))
 
 
@@ -193,7 +233,10 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
 def test_only_root_can_overwrite_in_a_region_on_an_older_release(mixed_releases, name):
     mixed_releases.away.client().create_secret(Name=name, SecretString="theirs")
     user_with_policy(mixed_releases.home, ALLOW_ALL).sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
-    assert "only the account's root" in settled_status(mixed_releases.home, name)["StatusMessage"] and read(mixed_releases.away, name) == "theirs"
+    assert (
+        "only the account's root" in settled_status(mixed_releases.home, name)["StatusMessage"]
+        and read(mixed_releases.away, name) == "theirs"
+    )
     mixed_releases.home.client().replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
     assert (settled_status(mixed_releases.home, name)["Status"], read(mixed_releases.away, name)) == ("InSync", "mine")
 
@@ -202,11 +245,16 @@ def test_only_root_can_overwrite_in_a_region_on_an_older_release(mixed_releases,
 def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_releases):
     new = mixed_releases.home.client()
     old = mixed_releases.away.client()
-    statements = {"open": let(ACCOUNT, "secretsmanager:GetSecretValue"), "guarded": deny("secretsmanager:DeleteSecret", Principal="*")}
+    statements = {
+        "open": let(ACCOUNT, "secretsmanager:GetSecretValue"),
+        "guarded": deny("secretsmanager:DeleteSecret", Principal="*"),
+    }
     for name, statement in statements.items():
         new.create_secret(Name=name, SecretString="ours")
         new.put_resource_policy(SecretId=name, ResourcePolicy=policy(statement))
-        old.create_secret(Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True)
+        old.create_secret(
+            Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True
+        )
         settled_status(mixed_releases.away, name)
     assert (read(mixed_releases.home, "open"), read(mixed_releases.home, "guarded")) == ("forced", "ours")
     assert len(mixed_releases.ask(mixed_releases.home, "replaced", "list")["secrets"]) == 1
@@ -223,7 +271,8 @@ def test_callers_own_policies_decide_an_overwrite_while_an_upgrade_is_held(mixed
     for name, statement, expected in (("refused", allow_away_region, "ours"), ("allowed", ALLOW_ALL, "forced")):
         mixed_releases.home.client().create_secret(Name=name, SecretString="ours")
         user_with_policy(held, statement).sm.create_secret(
-            Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True)
+            Name=name, SecretString="forced", AddReplicaRegions=[{"Region": HOME}], ForceOverwriteReplicaSecret=True
+        )
         settled_status(held, name)
         assert read(mixed_releases.home, name) == expected
     assert not mixed_releases.ask(held, "rejoin", HOME)["keeps_history"]
@@ -240,8 +289,12 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
     key = make_key(node)
     kms = node.client(service="kms")
     home.create_secret(
-        Name=name, SecretString="old", Tags=[{"Key": "team", "Value": "red"}], **({"KmsKeyId": key} if side == "home" else {}),
-        AddReplicaRegions=[{"Region": AWAY, **({"KmsKeyId": key} if side == "away" else {})}])
+        Name=name,
+        SecretString="old",
+        Tags=[{"Key": "team", "Value": "red"}],
+        **({"KmsKeyId": key} if side == "home" else {}),
+        AddReplicaRegions=[{"Region": AWAY, **({"KmsKeyId": key} if side == "away" else {})}],
+    )
     home.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(reader.arn, "secretsmanager:DescribeSecret")))
     describe = as_somebody(regions.away, reader.credentials).describe_secret
     wait_for(lambda: outcome(describe, SecretId=name) == "ok", ARRIVES_SECONDS, "the right to arrive")
@@ -257,7 +310,10 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
         regions.operate(regions.home, "resume", AWAY)
     try:
         assert settled_status(regions.home, name)["Status"] == "Failed"
-        assert (outcome(describe, SecretId=name), away.describe_secret(SecretId=name)["Tags"]) == ("AccessDeniedException", [])
+        assert (outcome(describe, SecretId=name), away.describe_secret(SecretId=name)["Tags"]) == (
+            "AccessDeniedException",
+            [],
+        )
     finally:
         kms.enable_key(KeyId=key)
     regions.wait_for_status(name, "InSync")
@@ -282,12 +338,17 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         # KMS keys are local to a region, so creating one adds no pending change.
         make_key(home)
         assert regions.ask(home, "list")["regions"][0]["pending_changes"] == 0
-        home.client(service="iam").delete_access_key(UserName=somebody.credentials["UserName"], AccessKeyId=somebody.credentials["AccessKeyId"])
+        home.client(service="iam").delete_access_key(
+            UserName=somebody.credentials["UserName"], AccessKeyId=somebody.credentials["AccessKeyId"]
+        )
         row = regions.ask(home, "list")["regions"][0]
         assert row["pending_changes"] == 1 and row["pending_accounts"] == 1 and row["lag_seconds"] > 0
         assert f"Changes of accounts wait for {AWAY}" in regions.operate(home, "list")
         samples = audit.metrics(home)
-        assert samples[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1 and samples[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0
+        assert (
+            samples[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1
+            and samples[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0
+        )
 
         regions.operate(home, "resume", AWAY)
         regions.wait_until_delivered(home)
@@ -301,7 +362,9 @@ def create_with_history(regions: Regions, name: str) -> dict[str, str]:
     """Creates a replicated secret with six versions, and returns their values by version ID."""
     values = {regions.replicated(name, "0")["VersionId"]: "0"}
     for number in range(1, 6):
-        values[regions.home.client().put_secret_value(SecretId=name, SecretString=str(number))["VersionId"]] = str(number)
+        values[regions.home.client().put_secret_value(SecretId=name, SecretString=str(number))["VersionId"]] = str(
+            number
+        )
     regions.wait_until_delivered(regions.home)
     return values
 
@@ -319,7 +382,11 @@ def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, na
     separate_regions.operate(separate_regions.home, "rejoin", AWAY, "--accept-data-loss")
     for value in ("6", "7", "8"):
         separate_regions.away.client().put_secret_value(SecretId=name, SecretString=value)
-        wait_for(lambda value=value: read(separate_regions.home, name) == value, ARRIVES_SECONDS, "the former primary to follow")
+        wait_for(
+            lambda value=value: read(separate_regions.home, name) == value,
+            ARRIVES_SECONDS,
+            "the former primary to follow",
+        )
     assert {version: read(separate_regions.home, name, VersionId=version) for version in values} == values
     assert len(version_ids(separate_regions.home, name)) == 8, "of the new primary's versions, only those with labels"
     assert [(row["kept_version_count"], row["removed_versions"]) for row in plan["secrets"]] == [(6, [])]
@@ -327,7 +394,12 @@ def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, na
     # The history exists only in this region, so removing the replica leaves a recovery window.
     separate_regions.away.client().remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[HOME])
     wait_for(lambda: read(separate_regions.home, name) is None, ARRIVES_SECONDS, "the replica to go")
-    separate_regions.operate(separate_regions.home, "replaced", "restore", separate_regions.ask(separate_regions.home, "replaced", "list")["secrets"][0]["arn"])
+    separate_regions.operate(
+        separate_regions.home,
+        "replaced",
+        "restore",
+        separate_regions.ask(separate_regions.home, "replaced", "list")["secrets"][0]["arn"],
+    )
     assert version_ids(separate_regions.home, name) >= set(values)
 
 
@@ -335,7 +407,17 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     values = create_with_history(separate_regions, name)
     promotion = separate_regions.ask(separate_regions.away, "promote", "--from", HOME)["plan"]
     separate_regions.replicated("second", "x")
-    stale = conclave("region", "promote", "--from", HOME, "--accept-data-loss", "--plan", promotion, "--data-dir", separate_regions.away.data)
+    stale = conclave(
+        "region",
+        "promote",
+        "--from",
+        HOME,
+        "--accept-data-loss",
+        "--plan",
+        promotion,
+        "--data-dir",
+        separate_regions.away.data,
+    )
     assert "not the one that you agreed to" in refusal(stale)
     promote_away_region(separate_regions)
 
@@ -343,12 +425,20 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     earlier = separate_regions.ask(separate_regions.home, *rejoin)["plan"]
     separate_regions.replicated("third", "x")
     promote_away_region(separate_regions)
-    stale = conclave("region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", separate_regions.home.data)
+    stale = conclave(
+        "region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", separate_regions.home.data
+    )
     assert "not the one that you agreed to" in refusal(stale)
 
     plan = separate_regions.ask(separate_regions.home, *rejoin)
     text = separate_regions.operate(separate_regions.home, *rejoin)
     assert [row["removed_versions"] for row in plan["secrets"] if row["name"] == name] == [list(values)]
     assert all(version in text for version in values) and plan["plan"] in text
-    assert json.loads(separate_regions.operate(separate_regions.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"))["is_done"]
-    wait_for(lambda: version_ids(separate_regions.home, name) == set(list(values)[-2:]), ARRIVES_SECONDS, "the history to go")
+    assert json.loads(
+        separate_regions.operate(
+            separate_regions.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"
+        )
+    )["is_done"]
+    wait_for(
+        lambda: version_ids(separate_regions.home, name) == set(list(values)[-2:]), ARRIVES_SECONDS, "the history to go"
+    )

@@ -1,4 +1,5 @@
 """`conclave operator snapshot restore-secret` restores one secret from a snapshot into a running cluster."""
+
 from __future__ import annotations
 
 import json
@@ -25,8 +26,13 @@ def snapshot(own_node: Node, tmp_path: Path) -> Path:
     for _ in range(3):
         client.put_secret_value(SecretId="db", SecretString=new_value())
     client.put_secret_value(SecretId="db", SecretBinary=b"\0\xff" * 30_000, VersionStages=["NEXT", "AWSPENDING"])
-    client.update_secret_version_stage(SecretId="db", VersionStage="LIVE", MoveToVersionId=client.get_secret_value(SecretId="db")["VersionId"])
-    deny = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:TagResource", "Resource": "*"}]}
+    client.update_secret_version_stage(
+        SecretId="db", VersionStage="LIVE", MoveToVersionId=client.get_secret_value(SecretId="db")["VersionId"]
+    )
+    deny = {
+        "Version": "2012-10-17",
+        "Statement": [{"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:TagResource", "Resource": "*"}],
+    }
     client.put_resource_policy(SecretId="db", ResourcePolicy=json.dumps(deny))
     client.create_secret(Name="empty")
     file = tmp_path / "snapshot"
@@ -41,8 +47,16 @@ def restore(node: Node, name: str, file: Path, *options: str) -> Any:
 def visible_state(client: Any, name: str) -> dict:
     """Returns all that clients can see of a secret, except its dates, name and ARN."""
     found = all_secrets(client)[name]
-    description = {member: value for member, value in found["description"].items() if not member.endswith("Date") and member not in ("ARN", "Name")}
-    return {**found, "description": description, "versions": {version: labels for version, (labels, _) in found["versions"].items()}}
+    description = {
+        member: value
+        for member, value in found["description"].items()
+        if not member.endswith("Date") and member not in ("ARN", "Name")
+    }
+    return {
+        **found,
+        "description": description,
+        "versions": {version: labels for version, (labels, _) in found["versions"].items()},
+    }
 
 
 def test_deleted_secret_is_restored_completely(own_node: Node, snapshot: Path) -> None:
@@ -65,7 +79,9 @@ def test_existing_secret_can_be_restored_only_under_another_name(own_node: Node,
     error = refusal(restore(own_node, "db", snapshot))
     assert "'db' exists" in error and "--as" in error
     assert restore(own_node, "db", snapshot, "--as", "old/db").returncode == 0
-    assert visible_state(client, "old/db") == before and client.get_secret_value(SecretId="db")["SecretString"] == "newer"
+    assert (
+        visible_state(client, "old/db") == before and client.get_secret_value(SecretId="db")["SecretString"] == "newer"
+    )
     assert restore(own_node, "empty", snapshot, "--as", "none").returncode == 0
     assert "VersionIdsToStages" not in client.describe_secret(SecretId="none")
 

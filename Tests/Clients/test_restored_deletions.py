@@ -1,6 +1,7 @@
 """A restored cluster pauses scheduled deletions until `conclave rotation resume`. Deletions that are overdue by then
 run seven days later.
 """
+
 from __future__ import annotations
 
 import json
@@ -65,7 +66,9 @@ def schedule_deletions(node: Node, name: str) -> dict[str, str]:
     """Creates a secret, a parameter and a KMS key that are due for deletion in seven days, and returns their ARNs by
     kind.
     """
-    secret = call(node, "secretsmanager", "CreateSecret", Name=name, ClientRequestToken=new_token(), SecretString=new_value())["ARN"]
+    secret = call(
+        node, "secretsmanager", "CreateSecret", Name=name, ClientRequestToken=new_token(), SecretString=new_value()
+    )["ARN"]
     call(node, "secretsmanager", "DeleteSecret", SecretId=secret, RecoveryWindowInDays=7)
     key = call(node, "kms", "CreateKey")["KeyMetadata"]["Arn"]
     call(node, "kms", "ScheduleKeyDeletion", KeyId=key, PendingWindowInDays=7)
@@ -124,27 +127,52 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
         copy.skew = timedelta(days=day)
 
     advance_to(91)
-    wait_for(lambda: call(copy, "kms", "ListKeyRotations", KeyId=rotating)["Rotations"], SECONDS, "the key's rotation", every=0.5)
+    wait_for(
+        lambda: call(copy, "kms", "ListKeyRotations", KeyId=rotating)["Rotations"],
+        SECONDS,
+        "the key's rotation",
+        every=0.5,
+    )
     assert existing_kinds(copy, overdue) == existing_kinds(copy, rescued) == all_kinds
-    assert "no scheduled deletion" in wait_for(lambda: shown(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0]["text"]
+    assert (
+        "no scheduled deletion"
+        in wait_for(lambda: shown(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0]["text"]
+    )
     due_on_day_98 = schedule_deletions(copy, "later")
 
     advance_to(93)
     resumed = resume(copy)
-    assert sorted((one["kind"], one["arn"]) for one in resumed["overdue"]) == sorted([*overdue.items(), *rescued.items()])
-    assert datetime.fromisoformat(resumed["deleted_at"]).timestamp() == pytest.approx(time.time() + 100 * 86_400, abs=60)
+    assert sorted((one["kind"], one["arn"]) for one in resumed["overdue"]) == sorted(
+        [*overdue.items(), *rescued.items()]
+    )
+    assert datetime.fromisoformat(resumed["deleted_at"]).timestamp() == pytest.approx(
+        time.time() + 100 * 86_400, abs=60
+    )
     [finding] = wait_for(lambda: shown(copy, "deletions-overdue"), SECONDS, "the finding", every=0.5)
-    assert finding["severity"] == "warning" and resumed["deleted_at"] in finding["text"] and "conclave rotation resume" in finding["advice"]
+    assert (
+        finding["severity"] == "warning"
+        and resumed["deleted_at"] in finding["text"]
+        and "conclave rotation resume" in finding["advice"]
+    )
 
     advance_to(99)
-    wait_for(lambda: not existing_kinds(copy, due_on_day_98), SECONDS, "the deletions that fell due after the resume", every=0.5)
+    wait_for(
+        lambda: not existing_kinds(copy, due_on_day_98),
+        SECONDS,
+        "the deletions that fell due after the resume",
+        every=0.5,
+    )
     assert existing_kinds(copy, overdue) == existing_kinds(copy, rescued) == all_kinds
     call(copy, "secretsmanager", "RestoreSecret", SecretId=rescued["secret"])
     call(copy, "kms", "CancelKeyDeletion", KeyId=rescued["key"])
     call(copy, "ssm", "PutParameter", Name="rescued", Value=new_value(), Overwrite=True, Policies="[{}]")
     # A second resume lists the remaining deletions, and does not extend the deadline.
     text = operate(copy, "rotation", "resume")
-    assert resumed["deleted_at"] in text and all(one in text for one in overdue.values()) and not any(one in text for one in rescued.values())
+    assert (
+        resumed["deleted_at"] in text
+        and all(one in text for one in overdue.values())
+        and not any(one in text for one in rescued.values())
+    )
 
     advance_to(101)
     wait_for(lambda: not existing_kinds(copy, overdue), SECONDS, "the overdue deletions", every=0.5)

@@ -1,5 +1,7 @@
-"""`conclave operator rotate-authority` replaces a cluster's CA without downtime. Afterwards nothing trusts the old CA.
+"""`conclave operator rotate-authority` replaces a cluster's CA without downtime. Afterwards nothing trusts
+the old CA.
 """
+
 from __future__ import annotations
 
 import io
@@ -70,7 +72,12 @@ def status(node: Node) -> dict:
 
 
 def wait_for_rotation_status(node: Node, **wanted: object) -> None:
-    wait_for(lambda: wanted.items() <= status(node).get("authority_rotation", {}).items(), START_SECONDS, f"{wanted}", every=0.2)
+    wait_for(
+        lambda: wanted.items() <= status(node).get("authority_rotation", {}).items(),
+        START_SECONDS,
+        f"{wanted}",
+        every=0.2,
+    )
 
 
 def authorities(node: Node) -> list[x509.Certificate]:
@@ -171,7 +178,9 @@ def load_without_retries(nodes: list[Node], bundle: Path) -> Iterator[None]:
             yield
         finally:
             is_over.set()
-        assert [client.result() for client in clients] == [2] * len(nodes), "one connection with the old certificate, and one with the new"
+        assert [client.result() for client in clients] == [2] * len(nodes), (
+            "one connection with the old certificate, and one with the new"
+        )
 
 
 @LONG
@@ -184,7 +193,11 @@ def test_old_snapshot_yields_no_valid_credentials_after_seals_keys_and_ca_are_re
         certificate = export_peer_credential(copy)
 
         def old_credentials_work() -> list[bool]:
-            return [is_accepted(production, session), accepts_certificate(production, certificate, PEER_ALPN), is_trusted(copy, production.ca_file)]
+            return [
+                is_accepted(production, session),
+                accepts_certificate(production, certificate, PEER_ALPN),
+                is_trusted(copy, production.ca_file),
+            ]
 
         assert old_credentials_work() == [True] * 3
         replace_seal(production, tmp_path / "new-seal.key")
@@ -210,7 +223,9 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
         both = authorities(first)
         assert len(both) == 2 and both[0].subject != both[1].subject
         rotate(second)
-        assert all(authorities(node) == both and is_trusted(node, old) for node in cluster.nodes), "clients have time to get the bundle"
+        assert all(authorities(node) == both and is_trusted(node, old) for node in cluster.nodes), (
+            "clients have time to get the bundle"
+        )
         shutil.copy(first.ca_file, bundle)
         lost_links = first.log.read_text().count("link to peer is down")
         assert "any more" in rotate(second, "--finish")
@@ -221,12 +236,20 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
     assert "authority_rotation" not in status(first)
     for node in cluster.nodes:
         assert authorities(node) == both[1:] and is_trusted(node, first.ca_file) and not is_trusted(node, old)
-        assert not accepts_certificate(node, copy_credential, PEER_ALPN) and accepts_certificate(node, export_peer_credential(second), PEER_ALPN)
+        assert not accepts_certificate(node, copy_credential, PEER_ALPN) and accepts_certificate(
+            node, export_peer_credential(second), PEER_ALPN
+        )
     try:
         assert is_trusted(copy.start(), old) and not is_trusted(copy, first.ca_file)
     finally:
         copy.end()
-    for action in ("BeginAuthorityRotation", "NewAuthorityTrusted", "FinishAuthorityRotation", "NewAuthorityInUse", "OldAuthorityDropped"):
+    for action in (
+        "BeginAuthorityRotation",
+        "NewAuthorityTrusted",
+        "FinishAuthorityRotation",
+        "NewAuthorityInUse",
+        "OldAuthorityDropped",
+    ):
         assert audit.awaited(first, action)
 
     # A node that joins now replays the whole rotation from the log.
@@ -288,11 +311,22 @@ def test_paired_region_trusts_the_new_ca_and_rejects_a_restored_copy(regions, tm
     rotate(home, "--finish")
     wait_for(lambda: "authority_rotation" not in status(away), START_SECONDS, "the other region to finish", every=0.2)
 
-    assert not accepts_certificate(away, copy_credential, REGION_ALPN) and accepts_certificate(away, export_peer_credential(home), REGION_ALPN)
+    assert not accepts_certificate(away, copy_credential, REGION_ALPN) and accepts_certificate(
+        away, export_peer_credential(home), REGION_ALPN
+    )
     for node, other in ((home, away), (away, home)):
-        members = {"Name": node.region, "SecretString": value, "ClientRequestToken": new_token(), "AddReplicaRegions": [{"Region": other.region}]}
+        members = {
+            "Name": node.region,
+            "SecretString": value,
+            "ClientRequestToken": new_token(),
+            "AddReplicaRegions": [{"Region": other.region}],
+        }
         assert node.call("CreateSecret", members).status == 200
-        wait_for(lambda: other.call("GetSecretValue", {"SecretId": node.region}).status == 200, START_SECONDS, "the replica")  # noqa: B023
+        wait_for(
+            lambda: other.call("GetSecretValue", {"SecretId": node.region}).status == 200,  # noqa: B023
+            START_SECONDS,
+            "the replica",
+        )
 
 
 @LONG
@@ -301,14 +335,27 @@ def test_ca_rotation_works_with_an_outbound_only_region(tmp_path, make_node):
     token = tmp_path / "token"
     token.touch(0o600)
     token.write_text(operate(reachable, "region", "token", "create"))
-    address = wait_for(lambda: (found := status(reachable)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found, START_SECONDS, "its address")
-    operate(outbound_only, "region", "add", AWAY, "--endpoint", address, "--token-file", token, "--own-endpoint", "none")
+    address = wait_for(
+        lambda: (found := status(reachable)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found,
+        START_SECONDS,
+        "its address",
+    )
+    operate(
+        outbound_only, "region", "add", AWAY, "--endpoint", address, "--token-file", token, "--own-endpoint", "none"
+    )
     for node in (outbound_only, reachable):
         rotate(node)
         rotate(node, "--finish")
-    members = {"Name": "s", "SecretString": new_value(), "ClientRequestToken": new_token(), "AddReplicaRegions": [{"Region": HOME}]}
+    members = {
+        "Name": "s",
+        "SecretString": new_value(),
+        "ClientRequestToken": new_token(),
+        "AddReplicaRegions": [{"Region": HOME}],
+    }
     assert reachable.call("CreateSecret", members).status == 200
-    wait_for(lambda: outbound_only.call("GetSecretValue", {"SecretId": "s"}).status == 200, START_SECONDS, "the replica")
+    wait_for(
+        lambda: outbound_only.call("GetSecretValue", {"SecretId": "s"}).status == 200, START_SECONDS, "the replica"
+    )
 
 
 @LONG
@@ -353,7 +400,9 @@ def test_the_survivor_of_a_lost_majority_finishes_the_rotation(cluster):
     cluster.nodes = [survivor.start(same_port=True, wait=False)]
     wait_for(lambda: authorities(survivor) == new, START_SECONDS, "the old authority to be dropped", every=0.2)
     wait_for(lambda: "authority_rotation" not in status(survivor), START_SECONDS, "the end", every=0.2)
-    assert authorities(cluster.join()) == new and not accepts_certificate(survivor, export_peer_credential(lost[0]), PEER_ALPN)
+    assert authorities(cluster.join()) == new and not accepts_certificate(
+        survivor, export_peer_credential(lost[0]), PEER_ALPN
+    )
 
 
 def test_ca_rotation_is_refused_until_the_upgrade_is_active(tmp_path):

@@ -1,4 +1,5 @@
 """`conclave operator rotate-keys` replaces a cluster's keys without downtime, and destroys the old keys."""
+
 from __future__ import annotations
 
 import json
@@ -102,7 +103,11 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
     with pytest.raises(client.exceptions.ClientError, match="UnrecognizedClient"):
         read(identities.as_somebody(node, {**user, "AccessKeyId": "AKIA" + "A" * 16}), "shared")
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: "get the new certificate" in node.log_tail(50), START_SECONDS, "a certificate from the cluster's authority")
+    wait_for(
+        lambda: "get the new certificate" in node.log_tail(50),
+        START_SECONDS,
+        "a certificate from the cluster's authority",
+    )
     operate(node, "operator", "snapshot", "restore-secret", "versions", "--from", tmp_path / "before", "--as", "back")
     assert "error" not in {json.loads(line)["level"] for line in node.log.read_text().splitlines()}
     for action in ("RotateClusterKeys", "NewKeysInUse", "OldKeysDestroyed"):
@@ -114,7 +119,9 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
 
     # With a wrong seal key, saving is refused, since the snapshot could never be opened.
     (node.data / "seal.key").write_bytes(b"x" * 32)
-    assert "does not open" in refusal(conclave("operator", "snapshot", "save", tmp_path / "after", "--data-dir", node.data))
+    assert "does not open" in refusal(
+        conclave("operator", "snapshot", "save", tmp_path / "after", "--data-dir", node.data)
+    )
 
 
 def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
@@ -137,7 +144,10 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
     leader, (watcher, _) = cluster.leader_and_others()
     with leader.connect(timeout=60) as connection:
         for batch in range(250):
-            bodies = [{"Name": f"many/{batch}/{n}", "SecretString": f"{batch}", "ClientRequestToken": new_token()} for n in range(8)]
+            bodies = [
+                {"Name": f"many/{batch}/{n}", "SecretString": f"{batch}", "ClientRequestToken": new_token()}
+                for n in range(8)
+            ]
             connection.send(b"".join(leader.sign("CreateSecret", body).render() for body in bodies))
             assert [connection.read_answer().status for _ in bodies] == [200] * 8
     load = Load(cluster)
@@ -147,7 +157,11 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
     operate(watcher, "operator", "snapshot", "save", tmp_path / "meanwhile", "--local")
 
     dead = cluster.number(leader)
-    wait_for_key_status(watcher, "the next leader to finish the rewrap", lambda keys: "rows_done" not in keys and keys["waiting_for"] == [dead])
+    wait_for_key_status(
+        watcher,
+        "the next leader to finish the rewrap",
+        lambda keys: "rows_done" not in keys and keys["waiting_for"] == [dead],
+    )
     assert f"It waits for node {dead}." in conclave("cluster", "status", "--data-dir", watcher.data).stdout
     cluster.join([watcher.peer_address])
     leader.start(same_port=True)
@@ -162,9 +176,14 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
         node.start(same_port=True)
     cluster.wait_until_healthy()
     late = cluster.join()
-    assert len({tuple(Keys(node.data).names) for node in cluster.nodes}) == 1 and "domain/1" not in Keys(late.data).names
+    assert (
+        len({tuple(Keys(node.data).names) for node in cluster.nodes}) == 1 and "domain/1" not in Keys(late.data).names
+    )
     for _ in range(64):
-        assert late.call("TagResource", {"SecretId": "many/0/0", "Tags": [{"Key": "k", "Value": new_token()}]}).status == 200
+        assert (
+            late.call("TagResource", {"SecretId": "many/0/0", "Tags": [{"Key": "k", "Value": new_token()}]}).status
+            == 200
+        )
     wait_for(lambda: has_one_state(status(late)), START_SECONDS, "one state", every=0.2)
     assert count_values(late, "many/") == 2_000
 
@@ -186,10 +205,16 @@ def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_pa
     leader.client().create_secret(Name="kept", SecretString=value)
     lost.kill()
     # Simulates a command that reads the keyring just before the rotation, and contacts the node just after it begins.
-    early = shutil.copytree(survivor.data, tmp_path / "early", ignore=lambda _, names: set(names) - {"keyring", "seal.key"})
+    early = shutil.copytree(
+        survivor.data, tmp_path / "early", ignore=lambda _, names: set(names) - {"keyring", "seal.key"}
+    )
     (early / "admin.sock").symlink_to(survivor.data / "admin.sock")
     rotate(leader, "--no-wait")
-    wait_for_key_status(survivor, "the others to have the keys", lambda keys: (keys["phase"], keys["term"], keys["waiting_for"]) == ("spreading", 1, [number]))
+    wait_for_key_status(
+        survivor,
+        "the others to have the keys",
+        lambda keys: (keys["phase"], keys["term"], keys["waiting_for"]) == ("spreading", 1, [number]),
+    )
     assert "try again" in refusal(conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", early))
     assert audit.metrics(survivor)["conclave_keys_rotating"] == 1
     cluster.end()
@@ -228,9 +253,13 @@ def test_replication_continues_through_key_rotation(tmp_path):
         home.put_secret_value(SecretId="own", SecretString="c")
         regions.wait_for_status("own", "InSync")
         assert regions.away.client().get_secret_value(SecretId="own", VersionStage="AWSPREVIOUS")["SecretString"] == "b"
-        iam.put_user_policy(UserName="ann", PolicyName="read", PolicyDocument=identities.document("secretsmanager:*", Resource="*"))
+        iam.put_user_policy(
+            UserName="ann", PolicyName="read", PolicyDocument=identities.document("secretsmanager:*", Resource="*")
+        )
         away_iam = regions.away.client(service="iam")
-        wait_for(lambda: away_iam.list_user_policies(UserName="ann")["PolicyNames"], START_SECONDS, "the policy to arrive")
+        wait_for(
+            lambda: away_iam.list_user_policies(UserName="ann")["PolicyNames"], START_SECONDS, "the policy to arrive"
+        )
         assert [read(identities.as_somebody(regions.away, user), name) for name in ("before", "after")] == ["a", "b"]
     finally:
         regions.end()
@@ -260,7 +289,9 @@ def test_no_remaining_key_decrypts_a_secret_whose_kms_key_was_deleted(make_node)
     remaining = Keys(node.data)
     assert remaining.recover_key(kept) and remaining.open_data_key(kept, other)
     assert not remaining.recover_key(deleted) and not remaining.open_data_key(deleted, secret)
-    assert old.recover_key(deleted) and old.open_data_key(deleted, secret), "the search finds the remnants: without the rotation they would open"
+    assert old.recover_key(deleted) and old.open_data_key(deleted, secret), (
+        "the search finds the remnants: without the rotation they would open"
+    )
 
 
 @LONG

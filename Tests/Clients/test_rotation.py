@@ -1,4 +1,5 @@
 """RotateSecret and CancelRotateSecret (behaviour 3.13, 3.14), and `conclave rotation`. The tests act as the runner."""
+
 from __future__ import annotations
 
 import json
@@ -7,7 +8,18 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from support.functions import STEPS, Turn, command, make_role, policy, receive, register, rotation, user_clients, wait_for_event
+from support.functions import (
+    STEPS,
+    Turn,
+    command,
+    make_role,
+    policy,
+    receive,
+    register,
+    rotation,
+    user_clients,
+    wait_for_event,
+)
 from support.marks import LONG
 from support.node import new_name, new_token, new_value
 from support.operator import refusal as sentence
@@ -29,7 +41,9 @@ def function(node):
 @pytest.fixture
 def token(sm, secret, name, function):
     """Starts a rotation, and returns its token, which is the ID of the pending version."""
-    return sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})["VersionId"]
+    return sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})[
+        "VersionId"
+    ]
 
 
 def run_steps(node, function, value, steps=STEPS):
@@ -48,13 +62,22 @@ def test_rotation_runs_four_steps_and_moves_the_labels(node, sm, secret, name, f
 
     run_steps(node, function, new_value())
     assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT", "AWSPENDING"}}
-    for shown in (sm.describe_secret(SecretId=name), *sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]):
-        assert (shown["RotationEnabled"], shown["RotationLambdaARN"], shown["RotationRules"]) == (True, function, {"AutomaticallyAfterDays": 30})
+    for shown in (
+        sm.describe_secret(SecretId=name),
+        *sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"],
+    ):
+        assert (shown["RotationEnabled"], shown["RotationLambdaARN"], shown["RotationRules"]) == (
+            True,
+            function,
+            {"AutomaticallyAfterDays": 30},
+        )
         last = shown["LastRotatedDate"].astimezone(timezone.utc)
         assert shown["NextRotationDate"] == last.replace(hour=23, minute=59, second=59, microsecond=0) + timedelta(30)
 
     # Repeating the same request does nothing. A new request rotates with the stored configuration.
-    assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token and not receive(node, function)
+    assert sm.rotate_secret(SecretId=name, ClientRequestToken=token)["VersionId"] == token and not receive(
+        node, function
+    )
     second = sm.rotate_secret(SecretId=name)["VersionId"]
     assert labels(sm, name) == {secret["VersionId"]: {"AWSPREVIOUS"}, token: {"AWSCURRENT"}, second: {"AWSPENDING"}}
 
@@ -71,14 +94,20 @@ def test_failed_step_keeps_the_current_value_and_is_retried(node, sm, secret, na
     assert command(node, "rotation", "retry", name).returncode == 0
     run_steps(node, function, new)
     shown = json.loads(command(node, "rotation", "show", name, "--format", "json").stdout)
-    assert (shown["state"], shown.get("last_error"), sm.get_secret_value(SecretId=name)["VersionId"]) == ("idle", None, token)
+    assert (shown["state"], shown.get("last_error"), sm.get_secret_value(SecretId=name)["VersionId"]) == (
+        "idle",
+        None,
+        token,
+    )
     assert name in command(node, "rotation", "list").stdout
     assert "No rotation of this secret is under way" in sentence(command(node, "rotation", "retry", name))
 
 
 def test_only_one_of_several_concurrent_calls_starts_a_rotation(node, secret, name, function):
     def rotate(_):
-        return node.call("RotateSecret", {"SecretId": name, "RotationLambdaARN": function, "ClientRequestToken": new_token()}).status
+        return node.call(
+            "RotateSecret", {"SecretId": name, "RotationLambdaARN": function, "ClientRequestToken": new_token()}
+        ).status
 
     with ThreadPoolExecutor(4) as pool:
         assert sorted(pool.map(rotate, range(4))) == [200, 400, 400, 400]
@@ -96,7 +125,11 @@ def test_cancelled_rotation_resumes_with_its_old_token(node, sm, name, function,
     before = labels(sm, name)
     assert sm.cancel_rotate_secret(SecretId=name)["VersionId"] == token
     shown = sm.describe_secret(SecretId=name)
-    assert (shown["RotationEnabled"], shown["RotationLambdaARN"], "NextRotationDate" in shown) == (False, function, False)
+    assert (shown["RotationEnabled"], shown["RotationLambdaARN"], "NextRotationDate" in shown) == (
+        False,
+        function,
+        False,
+    )
     assert labels(sm, name) == before and not receive(node, function)
     assert sm.rotate_secret(SecretId=name)["VersionId"] == token
     run_steps(node, function, new)
@@ -123,7 +156,11 @@ def test_deleting_a_secret_disables_rotation(node, sm, name, function, token):
     sm.delete_secret(SecretId=name)
     turn.end()
     sm.restore_secret(SecretId=name)
-    assert (sm.describe_secret(SecretId=name)["RotationEnabled"], rotation(node, name)["State"], receive(node, function)) == (False, "paused", [])
+    assert (
+        sm.describe_secret(SecretId=name)["RotationEnabled"],
+        rotation(node, name)["State"],
+        receive(node, function),
+    ) == (False, "paused", [])
 
 
 def test_deferred_rotation_runs_the_test_step_on_a_copy(node, sm, secret, name, value, function):
@@ -158,10 +195,14 @@ def test_replica_follows_rotations_but_cannot_rotate_itself(tmp_path, name, valu
         regions.wait_for_status(name, "InSync")
         home.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 1})
         run_steps(regions.home, function, value)
-        wait_for(lambda: away.get_secret_value(SecretId=name)["SecretString"] == value, ARRIVES_SECONDS, "the new value")
+        wait_for(
+            lambda: away.get_secret_value(SecretId=name)["SecretString"] == value, ARRIVES_SECONDS, "the new value"
+        )
         primary = home.describe_secret(SecretId=name)
         replica = away.describe_secret(SecretId=name)
-        assert all(primary[member] == replica[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate"))
+        assert all(
+            primary[member] == replica[member] for member in ("RotationEnabled", "RotationRules", "LastRotatedDate")
+        )
         assert "NextTryDate" not in rotation(regions.away, name)
         for change in (away.rotate_secret, away.cancel_rotate_secret):
             with refusal("InvalidParameterException", containing=["not permitted on a replica"]):
@@ -191,7 +232,11 @@ def test_rotation_token_is_valid_for_one_version_during_its_step(node, sm, name,
     turn = Turn(node, function)
     put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"]}
     put["RotationToken"] = turn.event["RotationToken"]
-    for wrong in ({"SecretId": sm.create_secret(Name=new_name())["ARN"]}, {"ClientRequestToken": new_token()}, {"RotationToken": new_token()}):
+    for wrong in (
+        {"SecretId": sm.create_secret(Name=new_name())["ARN"]},
+        {"ClientRequestToken": new_token()},
+        {"RotationToken": new_token()},
+    ):
         with refusal("InvalidRequestException", containing=["RotationToken"]):
             sm.put_secret_value(**{**put, **wrong})
     sm.put_secret_value(**put)
@@ -203,14 +248,22 @@ def test_rotation_token_is_valid_for_one_version_during_its_step(node, sm, name,
 def test_caller_needs_invoke_permission_even_for_the_stored_function(node, name, token):
     with refusal("AccessDeniedException", containing=["lambda:InvokeFunction"]):
         user_clients(node, "secretsmanager:*")().rotate_secret(SecretId=name, ClientRequestToken=token)
-    user_clients(node, "secretsmanager:RotateSecret", "lambda:InvokeFunction")().rotate_secret(SecretId=name, ClientRequestToken=token)
+    user_clients(node, "secretsmanager:RotateSecret", "lambda:InvokeFunction")().rotate_secret(
+        SecretId=name, ClientRequestToken=token
+    )
 
 
 def test_function_policy_is_checked_at_each_step(node, sm, name, function, token):
     functions = node.client(service="lambda")
     other = sm.create_secret(Name=new_name())["ARN"]
     functions.remove_permission(FunctionName=function, StatementId="for-rotation")
-    functions.add_permission(FunctionName=function, StatementId="one", Action="lambda:*", Principal="secretsmanager.amazonaws.com", SourceArn=other)
+    functions.add_permission(
+        FunctionName=function,
+        StatementId="one",
+        Action="lambda:*",
+        Principal="secretsmanager.amazonaws.com",
+        SourceArn=other,
+    )
     assert not receive(node, function)
     assert "cannot invoke" in wait_for_event(node, name, token, "stepFailed")["Detail"]
     with refusal("AccessDeniedException", containing=["Secrets Manager cannot invoke"]):
@@ -254,4 +307,6 @@ def test_check_reports_missing_permissions_and_changes_nothing(node, sm, secret,
             check = pool.submit(command, node, "rotation", "check", name, "--function", function.split(":")[-1])
             Turn(node, function).end(error)
         assert (check.result().returncode, check.result().stdout) == outcome
-    assert "RotationEnabled" not in sm.describe_secret(SecretId=name) and labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}}
+    assert "RotationEnabled" not in sm.describe_secret(SecretId=name) and labels(sm, name) == {
+        secret["VersionId"]: {"AWSCURRENT"}
+    }

@@ -1,6 +1,7 @@
 """`conclave rotation check` during a failing rotation, and how a function's errors are reported. The tests act as the
 runner.
 """
+
 from __future__ import annotations
 
 import json
@@ -12,7 +13,19 @@ from typing import Any
 import pytest
 
 from support.databases import Login, PostgreSQL, serving
-from support.functions import STEPS, Turn, ask, call, command, make_role, receive, register, rotation, wait_for_event, zipped
+from support.functions import (
+    STEPS,
+    Turn,
+    ask,
+    call,
+    command,
+    make_role,
+    receive,
+    register,
+    rotation,
+    wait_for_event,
+    zipped,
+)
 from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.refusals import refusal
@@ -34,7 +47,7 @@ class StalledRotation:
         self.function = function
         self.current = self.client.create_secret(Name=self.name, SecretString=first)["VersionId"]
         self.token = self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=function)["VersionId"]
-        for _ in STEPS[:STEPS.index(at)]:
+        for _ in STEPS[: STEPS.index(at)]:
             Turn(node, function).work(new).end()
         Turn(node, function).end(error="the cause")
         self.client.cancel_rotate_secret(SecretId=self.name)
@@ -57,17 +70,25 @@ def pool() -> Iterator[ThreadPoolExecutor]:
 
 
 @pytest.mark.parametrize("at", STEPS)
-def test_check_tests_the_version_that_should_be_valid_and_changes_nothing(node: Any, pool: ThreadPoolExecutor, at: str) -> None:
+def test_check_tests_the_version_that_should_be_valid_and_changes_nothing(
+    node: Any, pool: ThreadPoolExecutor, at: str
+) -> None:
     stalled = StalledRotation(node, register(node), at)
     before = stalled.state()
     for error in ("no route", None):
         checking = pool.submit(command, node, "rotation", "check", stalled.name)
         turn = Turn(node, stalled.function)
         version = stalled.current if at in STEPS[:2] else stalled.token
-        assert (turn.event["Step"], turn.invocation["IsTest"], turn.event["ClientRequestToken"]) == ("testSecret", True, version)
+        assert (turn.event["Step"], turn.invocation["IsTest"], turn.event["ClientRequestToken"]) == (
+            "testSecret",
+            True,
+            version,
+        )
         turn.end(error)
         done = checking.result()
-        assert (done.returncode, done.stdout) == ((1, "test failed: Error: no route\n") if error else (0, "test succeeded\n"))
+        assert (done.returncode, done.stdout) == (
+            (1, "test failed: Error: no route\n") if error else (0, "test succeeded\n")
+        )
         assert stalled.state() == before
         shown = json.loads(command(node, "rotation", "show", stalled.name, "--format", "json").stdout)
         assert shown["last_error"] == f"{at} failed: Error: the cause"
@@ -113,13 +134,19 @@ def test_check_survives_a_restart_and_ends_with_its_rotation(own_node: Node) -> 
     assert rotation(own_node, stalled.name)["Checking"]
     call(own_node, "AbandonRotation", SecretId=stalled.name)
     shown = rotation(own_node, stalled.name)
-    assert "Checking" not in shown and "has ended meanwhile" in shown["Events"][-1]["Detail"] and not receive(own_node, stalled.function)
+    assert (
+        "Checking" not in shown
+        and "has ended meanwhile" in shown["Events"][-1]["Detail"]
+        and not receive(own_node, stalled.function)
+    )
 
 
 def test_custom_function_is_checked_only_after_set_secret_succeeded(node: Any) -> None:
     program = register(node, "any", code=zipped({"bootstrap": "#!/bin/sh"}))
     done = command(node, "rotation", "check", StalledRotation(node, program, "setSecret").name)
-    assert done.returncode != 0 and "setSecret has not succeeded for it yet" in done.stderr and not receive(node, program)
+    assert (
+        done.returncode != 0 and "setSecret has not succeeded for it yet" in done.stderr and not receive(node, program)
+    )
     stalled = StalledRotation(node, program, "testSecret")
     stalled.request_check()
     turn = Turn(node, program)
@@ -128,7 +155,10 @@ def test_custom_function_is_checked_only_after_set_secret_succeeded(node: Any) -
 
 
 def test_check_during_a_failing_rotation_is_refused_without_while_failing(node: Any) -> None:
-    assert "A previous rotation isn't complete" in ask(node, "TestRotation", SecretId=StalledRotation(node, register(node), "setSecret").name).message
+    assert (
+        "A previous rotation isn't complete"
+        in ask(node, "TestRotation", SecretId=StalledRotation(node, register(node), "setSecret").name).message
+    )
 
 
 @LONG
@@ -137,7 +167,10 @@ def test_single_user_check_uses_the_password_that_the_database_has(own_node: Nod
         login = database.new_user()
         new = Login(login.but(password=new_value()))
         function = register(own_node, "conclave.postgresql-single-user")
-        early, late = (StalledRotation(own_node, function, at, first=json.dumps(login), new=json.dumps(new)) for at in ("setSecret", "finishSecret"))
+        early, late = (
+            StalledRotation(own_node, function, at, first=json.dumps(login), new=json.dumps(new))
+            for at in ("setSecret", "finishSecret")
+        )
         with running(own_node, tmp_path, "--trust-file", database.authority.file):
             assert "AWSCURRENT works" in command(own_node, "rotation", "check", early.name).stdout
             database.set_password(new)
@@ -150,9 +183,15 @@ def test_denial_explains_the_restrictions_on_rotation_functions(node: Any, sm: A
     key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     turn = Turn(node, function)
-    with refusal("AccessDeniedException", containing=["because a rotation function may read secrets, and change only the one that it rotates"]):
+    with refusal(
+        "AccessDeniedException",
+        containing=["because a rotation function may read secrets, and change only the one that it rotates"],
+    ):
         turn.client().create_secret(Name=new_name())
-    with refusal("AccessDeniedException", containing=["because a rotation function may use KMS keys only through Secrets Manager"]):
+    with refusal(
+        "AccessDeniedException",
+        containing=["because a rotation function may use KMS keys only through Secrets Manager"],
+    ):
         turn.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")
 
 

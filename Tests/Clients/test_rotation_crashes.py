@@ -1,4 +1,5 @@
 """Secret rotation continues correctly when the leader is killed."""
+
 from __future__ import annotations
 
 import time
@@ -37,8 +38,12 @@ def kill_leader(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    ("fatal", "when"), sample([pytest.param(step, when) for step in STEPS for when in ("before", "after")], lambda _, when: {when}))
-def test_each_step_runs_once_when_the_leader_is_killed(cluster: Cluster, name: str, value: str, fatal: str, when: str) -> None:
+    ("fatal", "when"),
+    sample([pytest.param(step, when) for step in STEPS for when in ("before", "after")], lambda _, when: {when}),
+)
+def test_each_step_runs_once_when_the_leader_is_killed(
+    cluster: Cluster, name: str, value: str, fatal: str, when: str
+) -> None:
     """With "before", the leader dies while the step waits for a runner. With "after", it dies when the step's work is
     done but not yet reported.
     """
@@ -50,14 +55,24 @@ def test_each_step_runs_once_when_the_leader_is_killed(cluster: Cluster, name: s
         if (step, when) == (fatal, "before"):
             kill_leader(cluster)
         turn = Turn(cluster, function)
-        assert (turn.event["Step"], turn.event["ClientRequestToken"], sm.get_secret_value(SecretId=name)["VersionId"]) == (step, token, old)
+        assert (
+            turn.event["Step"],
+            turn.event["ClientRequestToken"],
+            sm.get_secret_value(SecretId=name)["VersionId"],
+        ) == (step, token, old)
         turn.work(value)
         if (step, when) == (fatal, "after"):
             kill_leader(cluster)
         assert not receive(cluster, function)
         turn.end()
     assert labels(sm, name) == {old: {"AWSPREVIOUS"}, token: {"AWSCURRENT", "AWSPENDING"}}
-    assert [event["Kind"] for event in rotation(cluster, name)["Events"]] == ["started", "stepDone", "stepDone", "stepDone", "succeeded"]
+    assert [event["Kind"] for event in rotation(cluster, name)["Events"]] == [
+        "started",
+        "stepDone",
+        "stepDone",
+        "stepDone",
+        "succeeded",
+    ]
 
 
 @pytest.mark.timeout(900)
@@ -69,8 +84,17 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
     names = [f"periodic/{number}" for number in range(count)]
 
     def prepare(name: str) -> None:
-        assert cluster.call("CreateSecret", {"Name": name, "SecretString": "first", "ClientRequestToken": new_token()}).status == 200
-        members = {"SecretId": name, "RotationLambdaARN": function, "RotationRules": {"ScheduleExpression": f"rate({period} seconds)"}}
+        assert (
+            cluster.call(
+                "CreateSecret", {"Name": name, "SecretString": "first", "ClientRequestToken": new_token()}
+            ).status
+            == 200
+        )
+        members = {
+            "SecretId": name,
+            "RotationLambdaARN": function,
+            "RotationRules": {"ScheduleExpression": f"rate({period} seconds)"},
+        }
         assert cluster.call("RotateSecret", {**members, "ClientRequestToken": new_token()}).status == 200
 
     def last_periods() -> list[int]:
@@ -78,7 +102,11 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
         page = {"NextToken": None}
         while "NextToken" in page:
             page = call(cluster, "ListRotations", NextToken=page["NextToken"])
-            found += [int(one.get("LastRotatedDate", 0) // period) for one in page["Rotations"] if one["Name"].startswith("periodic/")]
+            found += [
+                int(one.get("LastRotatedDate", 0) // period)
+                for one in page["Rotations"]
+                if one["Name"].startswith("periodic/")
+            ]
         return found
 
     with running(cluster, tmp_path), ThreadPoolExecutor(4) as pool:
@@ -86,7 +114,12 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
         wait_for(lambda: min(last_periods()), 300, "the first rotations", every=0.5)
         first = int(time.time() // period) + 1
         for number in range(first, first + 3):
-            wait_for(lambda number=number: max(last_periods()) >= number, period + 120, "the rotations of a period to begin", every=0.5)
+            wait_for(
+                lambda number=number: max(last_periods()) >= number,
+                period + 120,
+                "the rotations of a period to begin",
+                every=0.5,
+            )
             kill_leader(cluster)
         wait_for(lambda: min(last_periods()) >= first + 2, period + 120, "the last rotations", every=0.5)
 
@@ -95,10 +128,12 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
         made = cluster.call("ListSecretVersionIds", {"SecretId": name, "IncludeDeprecated": True}).json["Versions"]
         periods = [int(version["CreatedDate"] // period) for version in made[1:]]
         assert len(periods) == len(set(periods)) > 1, (name, periods)
-        # No period is skipped. On a busy machine a rotation may end in a later period than it began, so count from its end.
+        # No period is skipped. On a busy machine a rotation may end in a later period than it began, so count from its
+        # end.
         events = [event for event in rotation(cluster, name)["Events"] if event["Kind"] != "stepDone"]
         pauses = [
             started["Date"] // period - ended["Date"] // period
-            for ended, started in zip(events, events[1:]) if (ended["Kind"], started["Kind"]) == ("succeeded", "started")
+            for ended, started in zip(events, events[1:])
+            if (ended["Kind"], started["Kind"]) == ("succeeded", "started")
         ]
         assert set(pauses) == {1}, (name, events)

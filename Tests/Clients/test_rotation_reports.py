@@ -1,4 +1,5 @@
 """The rotation reports that the console uses: a schedule's next dates, troubled rotations, and the list of runners."""
+
 from __future__ import annotations
 
 import time
@@ -32,41 +33,64 @@ def planned_rotations(node, secret, **members):
     return call(node, "DescribeRotationSchedule", SecretId=secret, **members)["Rotations"]
 
 
-@pytest.mark.parametrize("rules", [
-    {"AutomaticallyAfterDays": 30}, {"ScheduleExpression": "rate(30 hours)", "Duration": "6h"}, {"ScheduleExpression": "cron(0 2 ? 1/3 SUN#1 *)"}])
+@pytest.mark.parametrize(
+    "rules",
+    [
+        {"AutomaticallyAfterDays": 30},
+        {"ScheduleExpression": "rate(30 hours)", "Duration": "6h"},
+        {"ScheduleExpression": "cron(0 2 ? 1/3 SUN#1 *)"},
+    ],
+)
 def test_first_previewed_date_matches_the_scheduled_rotation(node, rules):
     secret = new_secret(node)
     before = planned_rotations(node, secret, RotationRules=rules)
     assert rotation(node, secret)["State"] == "off"
     function = register(node)
-    node.client().rotate_secret(SecretId=secret, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
+    node.client().rotate_secret(
+        SecretId=secret, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False
+    )
     Turn(node, function).end()
     found = rotation(node, secret)
     # The hour may have changed between the calls, so accept the preview from before or after.
     firsts = [before[0], planned_rotations(node, secret, RotationRules=rules)[0]]
-    assert (found["NextTryDate"], found["NextRotationDate"]) in [(first["Date"], first["WindowEnd"]) for first in firsts]
+    assert (found["NextTryDate"], found["NextRotationDate"]) in [
+        (first["Date"], first["WindowEnd"]) for first in firsts
+    ]
     assert planned_rotations(node, secret, RotateImmediately=False)[0]["Date"] == found["NextTryDate"]
 
 
 def test_schedule_preview_lists_consecutive_windows(node):
     secret = new_secret(node)
-    dates = planned_rotations(node, secret, RotationRules={"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "2h"})
+    dates = planned_rotations(
+        node, secret, RotationRules={"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "2h"}
+    )
     starts = [each["WindowStart"] for each in dates]
     assert f"{datetime.fromtimestamp(starts[0], UTC):%a %H:%M}" == "Sat 16:00" and starts[0] > time.time() - 60
     assert starts == [starts[0] + week * 7 * 86_400 for week in range(5)]
-    assert all(each["WindowStart"] <= each["Date"] <= each["WindowStart"] + 3_600 == each["WindowEnd"] - 3_599 for each in dates)
+    assert all(
+        each["WindowStart"] <= each["Date"] <= each["WindowStart"] + 3_600 == each["WindowEnd"] - 3_599
+        for each in dates
+    )
     assert planned_rotations(node, secret) == []
-    refused = ask(node, "DescribeRotationSchedule", SecretId=secret, RotationRules={"ScheduleExpression": "cron(0 0 30 FEB ? *)"})
+    refused = ask(
+        node, "DescribeRotationSchedule", SecretId=secret, RotationRules={"ScheduleExpression": "cron(0 0 30 FEB ? *)"}
+    )
     assert refused.message == "Invalid rotation schedule. No year has such a day."
 
 
 def test_troubled_filter_lists_only_failing_rotations(node):
     (failing, broken), (healthy, working) = [(new_secret(node), register(node)) for _ in range(2)]
-    node.client().rotate_secret(SecretId=failing, RotationLambdaARN=broken, RotationRules={"AutomaticallyAfterDays": 30})
-    node.client().rotate_secret(SecretId=healthy, RotationLambdaARN=working, RotationRules={"AutomaticallyAfterDays": 30})
+    node.client().rotate_secret(
+        SecretId=failing, RotationLambdaARN=broken, RotationRules={"AutomaticallyAfterDays": 30}
+    )
+    node.client().rotate_secret(
+        SecretId=healthy, RotationLambdaARN=working, RotationRules={"AutomaticallyAfterDays": 30}
+    )
     Turn(node, broken).end("refused")
     found = {each["Name"]: each for each in call(node, "ListRotations", Troubled=True)["Rotations"]}
-    assert healthy not in found and found[failing]["FailingSince"] <= time.time() + 60 and "Events" not in found[failing]
+    assert (
+        healthy not in found and found[failing]["FailingSince"] <= time.time() + 60 and "Events" not in found[failing]
+    )
     assert "FailingSince" not in rotation(node, healthy)
     assert b"InvalidNextToken" in ask(node, "ListRotations", Troubled=True, NextToken="a").body
     for secret in (failing, healthy):
@@ -89,10 +113,18 @@ def test_every_node_lists_the_runners_of_all_nodes(three):
     assert call(third, "ListRunners")["Runners"][0]["Running"] == 0
 
     for number in range(110):
-        call(second, "ReceiveInvocations", ReceiptId=new_token(), Runner=f"runner-{number}", Functions=[f"{each:064}" for each in range(40)])
+        call(
+            second,
+            "ReceiveInvocations",
+            ReceiptId=new_token(),
+            Runner=f"runner-{number}",
+            Functions=[f"{each:064}" for each in range(40)],
+        )
     found = call(third, "ListRunners")
     assert found["Complete"] and len(found["Runners"]) == 100
-    assert all(each["MoreFunctions"] and len(each["Functions"]) == 30 for each in found["Runners"] if each["Name"] != "by-hand")
+    assert all(
+        each["MoreFunctions"] and len(each["Functions"]) == 30 for each in found["Runners"] if each["Name"] != "by-hand"
+    )
 
     follower = next(node for node in (first, second) if node is not three.leader())
     follower.kill()

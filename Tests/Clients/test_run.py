@@ -1,4 +1,5 @@
 """`conclave run`: which variables a program gets, when it is not started, and what is passed through to it."""
+
 from __future__ import annotations
 
 import fcntl
@@ -30,7 +31,12 @@ BOTH_MODES = pytest.mark.parametrize("mode", [[], ["--restart"]], ids=["exec", "
 
 def run(node: Node, *words: Any, how: dict | None = None, **environment: str) -> subprocess.CompletedProcess:
     return subprocess.run(
-        [executable(), "run", *words], env={**node.client_environment(), **environment}, capture_output=True, timeout=60, **(how or {"input": b""}))
+        [executable(), "run", *words],
+        env={**node.client_environment(), **environment},
+        capture_output=True,
+        timeout=60,
+        **(how or {"input": b""}),
+    )
 
 
 def program_variables(node: Node, *options: Any, **environment: str) -> tuple[dict, str]:
@@ -44,12 +50,20 @@ def program_variables(node: Node, *options: Any, **environment: str) -> tuple[di
 
 def startup_error(node: Node, *options: Any, how: dict | None = None, **environment: str) -> str:
     done = run(node, *options, "--", "echo", "started", how=how, **environment)
-    assert (done.returncode, done.stdout, done.stderr.count(b"\n")) == (125, b"", 1) and MARKER.encode() not in done.stderr, done.stderr
+    assert (done.returncode, done.stdout, done.stderr.count(b"\n")) == (
+        125,
+        b"",
+        1,
+    ) and MARKER.encode() not in done.stderr, done.stderr
     return str(done.stderr.decode())
 
 
 def store(sm: Any, value: Any, name: str = "") -> str:
-    content = {"SecretBinary": value} if isinstance(value, bytes) else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
+    content = (
+        {"SecretBinary": value}
+        if isinstance(value, bytes)
+        else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
+    )
     return str(sm.create_secret(Name=name or new_name(), **content)["Name"])
 
 
@@ -69,13 +83,35 @@ def test_every_reference_form_resolves(node: Node, sm: Any, name: str) -> None:
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({"password": new, "port": 5432}))
     arn = first["ARN"]
     references = {
-        "WHOLE": store(sm, new), "BYTES": store(sm, new.encode()), "MEMBER": f"{name}#password", "ECS": f"{arn}:password::", "port": f"{arn}#port",
-        "STAGE": f"{arn}:password:AWSPREVIOUS:", "VERSION": f"{arn}:password::{first['VersionId']}"}
-    got, warnings = program_variables(node, *(f"--env={variable}={reference}" for variable, reference in references.items()), MEMBER="replaced", OTHER="kept")
-    assert [got[variable] for variable in (*references, "OTHER")] == [new, new, new, new, "5432", old, old, "kept"] and not warnings
+        "WHOLE": store(sm, new),
+        "BYTES": store(sm, new.encode()),
+        "MEMBER": f"{name}#password",
+        "ECS": f"{arn}:password::",
+        "port": f"{arn}#port",
+        "STAGE": f"{arn}:password:AWSPREVIOUS:",
+        "VERSION": f"{arn}:password::{first['VersionId']}",
+    }
+    got, warnings = program_variables(
+        node,
+        *(f"--env={variable}={reference}" for variable, reference in references.items()),
+        MEMBER="replaced",
+        OTHER="kept",
+    )
+    assert [got[variable] for variable in (*references, "OTHER")] == [
+        new,
+        new,
+        new,
+        new,
+        "5432",
+        old,
+        old,
+        "kept",
+    ] and not warnings
 
 
-def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(node: Node, sm: Any, name: str, value: str, tmp_path: Path) -> None:
+def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(
+    node: Node, sm: Any, name: str, value: str, tmp_path: Path
+) -> None:
     members = store(sm, {"db-url": value, "2fa": True, "empty": "", "hosts": ["a"], "mine": "bulk"})
     for below, content in {"/api.key": value, "/mail/login": '{"a": 1}', "/gone": "x", "2/beside": "x"}.items():
         store(sm, content, name + below)
@@ -84,10 +120,20 @@ def test_variables_come_from_json_members_a_prefix_and_a_windows_env_file(node: 
     file.write_bytes(f"\ufeff# references\r\nMINE={members}#db-url # wins\r\n".encode())
     got, warnings = program_variables(node, "--secret", members, "--prefix", f"{name}/", "--env-file", file)
     added = {variable: content for variable, content in got.items() if variable not in node.client_environment()}
-    assert added == {"DB_URL": value, "_2FA": "true", "EMPTY": "", "HOSTS": '["a"]', "MINE": value, "API_KEY": value, "MAIL_LOGIN": '{"a": 1}'}
+    assert added == {
+        "DB_URL": value,
+        "_2FA": "true",
+        "EMPTY": "",
+        "HOSTS": '["a"]',
+        "MINE": value,
+        "API_KEY": value,
+        "MAIL_LOGIN": '{"a": 1}',
+    }
     assert not warnings
     file.write_text(f"# references\nMINE={members}#pasword\n")
-    assert startup_error(node, "--env-file", file).endswith(f"line 2 of '{file}': the secret '{members}' has no member 'pasword'\n")
+    assert startup_error(node, "--env-file", file).endswith(
+        f"line 2 of '{file}': the secret '{members}' has no member 'pasword'\n"
+    )
 
 
 def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any, value: str) -> None:
@@ -98,7 +144,10 @@ def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any,
     names = [entry.replace("*", "PRELOAD").lower() for entry in listed] + ["taken", "empty"]
     secret = store(sm, dict.fromkeys([*names, "free"], value))
     got, warnings = program_variables(node, "--secret", secret, TAKEN="mine", EMPTY="")
-    assert [variable for variable in got if got[variable] == value] == ["FREE"] and (got["TAKEN"], got["EMPTY"]) == ("mine", "")
+    assert [variable for variable in got if got[variable] == value] == ["FREE"] and (got["TAKEN"], got["EMPTY"]) == (
+        "mine",
+        "",
+    )
     assert re.findall(r"is left out: (\w+)", warnings) == [name.upper() for name in names]
     assert program_variables(node, "--env", f"NODE_OPTIONS={secret}#free")[0]["NODE_OPTIONS"] == value
 
@@ -109,21 +158,33 @@ def test_program_inherits_credentials_only_with_keep_credentials(node: Node, sm:
     assert not {"AWS_ACCESS_KEY_ID", "AWS_PROFILE"} & set(got) and node.secret_access_key not in got.values()
     own = ["--secret", store(sm, {"aws_secret_access_key": "for-s3"})]
     assert program_variables(node, *own, *mode)[0]["AWS_SECRET_ACCESS_KEY"] == "for-s3"
-    assert program_variables(node, *own, *mode, "--keep-credentials")[0]["AWS_SECRET_ACCESS_KEY"] == node.secret_access_key
+    assert (
+        program_variables(node, *own, *mode, "--keep-credentials")[0]["AWS_SECRET_ACCESS_KEY"] == node.secret_access_key
+    )
 
 
 def test_credentials_file_path_is_hidden_from_the_program(node: Node, one: list, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     file.touch(0o600)
-    file.write_text(f"[default]\naws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n")
-    assert "AWS_SHARED_CREDENTIALS_FILE" not in program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
-    assert program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"] == os.devnull
+    file.write_text(
+        f"[default]\naws_access_key_id = {node.access_key_id}\naws_secret_access_key = {node.secret_access_key}\n"
+    )
+    assert (
+        "AWS_SHARED_CREDENTIALS_FILE"
+        not in program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
+    )
+    assert (
+        program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"]
+        == os.devnull
+    )
 
 
 # -- the program does not start
 
 
-def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent(own_node: Node, tmp_path: Path) -> None:
+def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent(
+    own_node: Node, tmp_path: Path
+) -> None:
     first = new_value()
     second = new_value()
     (tmp_path / ".env").write_text(f"# values\nA={first}\nB={second}\n")
@@ -134,19 +195,35 @@ def test_env_file_of_plain_values_is_not_echoed_and_only_its_first_value_is_sent
     assert not is_on_disk
 
 
-@pytest.mark.parametrize("content, options, cause", [
-    (new_value("\0"), "--env A={}", "cannot set A: the secret '{}' contains a NUL byte"),
-    (new_value().encode() + b"\xff", "--env A={}", "is not valid UTF-8"),
-    ({"a": new_value("\0")}, "--secret {}", "the member 'a' of '{}' contains a NUL byte"),
-    ({"a-b": new_value(), "a_b": new_value()}, "--secret {}", "both map to A_B"),
-    (new_value(), "--secret {}", "not JSON"),
-    ([new_value()], "--env A={}#a", "not an object"),
-    ({"a": new_value()}, "--env A={}#b", "has no member 'b'"),
-    ("x", "--restart --env A={0} --env B={0}x", "Did you mean '{}'?"),
-    ("x", "--env A={0} --prefix {0}/", "found no secret in '{}/'"),
-    ("x", "--env-file /{}", "cannot open '/{}'"),
-    ("x", "--env A={} --restart --restart-signal NONE", "is not a signal"),
-], ids=["nul", "utf-8", "nul-member", "conflict", "no-json", "array", "no-member", "missing", "empty-folder", "no-file", "signal"])
+@pytest.mark.parametrize(
+    "content, options, cause",
+    [
+        (new_value("\0"), "--env A={}", "cannot set A: the secret '{}' contains a NUL byte"),
+        (new_value().encode() + b"\xff", "--env A={}", "is not valid UTF-8"),
+        ({"a": new_value("\0")}, "--secret {}", "the member 'a' of '{}' contains a NUL byte"),
+        ({"a-b": new_value(), "a_b": new_value()}, "--secret {}", "both map to A_B"),
+        (new_value(), "--secret {}", "not JSON"),
+        ([new_value()], "--env A={}#a", "not an object"),
+        ({"a": new_value()}, "--env A={}#b", "has no member 'b'"),
+        ("x", "--restart --env A={0} --env B={0}x", "Did you mean '{}'?"),
+        ("x", "--env A={0} --prefix {0}/", "found no secret in '{}/'"),
+        ("x", "--env-file /{}", "cannot open '/{}'"),
+        ("x", "--env A={} --restart --restart-signal NONE", "is not a signal"),
+    ],
+    ids=[
+        "nul",
+        "utf-8",
+        "nul-member",
+        "conflict",
+        "no-json",
+        "array",
+        "no-member",
+        "missing",
+        "empty-folder",
+        "no-file",
+        "signal",
+    ],
+)
 def test_bad_input_names_the_cause(node: Node, sm: Any, content: Any, options: str, cause: str) -> None:
     name = store(sm, content)
     assert cause.format(name) in startup_error(node, *options.format(name).split())
@@ -173,7 +250,11 @@ def test_one_denied_secret_under_a_prefix_prevents_the_start(node: Node, sm: Any
     assert program_variables(node, "--prefix", f"{name}/", **caller)[0]["OPEN"] == "yes"
     store(sm, new_value(), f"{name}/closed")
     error = json.loads(startup_error(node, "--prefix", f"{name}/", "--format", "json", **caller))
-    assert error["level"] == "error" and f"'{name}/closed'" in error["message"] and "AccessDeniedException" in error["message"]
+    assert (
+        error["level"] == "error"
+        and f"'{name}/closed'" in error["message"]
+        and "AccessDeniedException" in error["message"]
+    )
 
 
 @BOTH_MODES
@@ -195,11 +276,19 @@ def test_usage_errors_exit_with_64(node: Node, one: list) -> None:
 
 @BOTH_MODES
 def test_exit_status_follows_shell_conventions(node: Node, one: list, mode: list, tmp_path: Path) -> None:
-    programs = {7: ["sh", "-c", "exit 7"], -signal.SIGUSR1: ["sh", "-c", "kill -USR1 $$"], 127: ["no-such-program"], 126: ["/dev/null"]}
+    programs = {
+        7: ["sh", "-c", "exit 7"],
+        -signal.SIGUSR1: ["sh", "-c", "kill -USR1 $$"],
+        127: ["no-such-program"],
+        126: ["/dev/null"],
+    }
     assert [run(node, *one, *mode, "--", *words).returncode for words in programs.values()] == list(programs)
     script = tmp_path / "script"
     script.touch(0o700)
-    for program, line, cause in ((script, b"#!/bin/sh\r\n", b"ends with CRLF"), (script.name, b"#! /no/sh -e\n", b"interpreter '/no/sh'")):
+    for program, line, cause in (
+        (script, b"#!/bin/sh\r\n", b"ends with CRLF"),
+        (script.name, b"#! /no/sh -e\n", b"interpreter '/no/sh'"),
+    ):
         script.write_bytes(line)
         done = run(node, *one, *mode, "--", program, PATH=str(tmp_path))
         assert done.returncode == 127 and cause in done.stderr, done.stderr
@@ -217,7 +306,10 @@ def test_the_program_starts_as_it_would_without_conclave(node: Node, one: list, 
     with open(os.devnull) as extra:
         how: dict = {"preexec_fn": prepare, "pass_fds": [extra.fileno()], "input": b"input"}
         for program in (script, ["grep", "-E", "^(Umask|SigIgn|SigBlk)", "/proc/self/status"]):
-            assert run(node, *one, *mode, "--", *program, how=how).stdout == subprocess.run(program, capture_output=True, check=True, **how).stdout
+            assert (
+                run(node, *one, *mode, "--", *program, how=how).stdout
+                == subprocess.run(program, capture_output=True, check=True, **how).stdout
+            )
 
 
 @BOTH_MODES
@@ -232,7 +324,11 @@ def test_signals_reach_the_program(node: Node, one: list, mode: list, tmp_path: 
             program.wait_for(name)
         for number, is_stopped in ((signal.SIGTSTP, True), (signal.SIGCONT, False)):
             program.process.send_signal(number)
-            wait_for(lambda wanted=is_stopped: {state(pid) == "T", state(program.process.pid) == "T"} == {wanted}, STOP_SECONDS, number.name)
+            wait_for(
+                lambda wanted=is_stopped: {state(pid) == "T", state(program.process.pid) == "T"} == {wanted},
+                STOP_SECONDS,
+                number.name,
+            )
         program.process.kill()
         wait_for(lambda: state(pid) in ("", "Z"), STOP_SECONDS, "the program to die with Conclave")
         assert program.lines[1:] == names
@@ -252,8 +348,14 @@ while True:
 def test_program_owns_the_terminal(node: Node, one: list, mode: list) -> None:
     controller, device = os.openpty()
     process = subprocess.Popen(
-        ["env", "--default-signal", executable(), "run", *one, *mode, "--", sys.executable, "-ISc", TERMINAL_SCRIPT], env=node.client_environment(),
-        stdin=device, stdout=device, stderr=device, start_new_session=True, preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        ["env", "--default-signal", executable(), "run", *one, *mode, "--", sys.executable, "-ISc", TERMINAL_SCRIPT],
+        env=node.client_environment(),
+        stdin=device,
+        stdout=device,
+        stderr=device,
+        start_new_session=True,
+        preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0),
+    )
     os.close(device)
     shown = bytearray()
 
@@ -288,18 +390,29 @@ def container() -> list[str]:
 
 
 @BOTH_MODES
-def test_as_pid_1_it_reaps_orphans_and_forwards_sigterm(node: Node, one: list, mode: list, container: list, tmp_path: Path) -> None:
-    script = "orphan=$(true & echo $!); while test -e /proc/$orphan; do sleep 0.02; done; echo parent $PPID; exec sleep 1000"
+def test_as_pid_1_it_reaps_orphans_and_forwards_sigterm(
+    node: Node, one: list, mode: list, container: list, tmp_path: Path
+) -> None:
+    script = (
+        "orphan=$(true & echo $!); while test -e /proc/$orphan; do sleep 0.02; done; echo parent $PPID; exec sleep 1000"
+    )
     with launched(node, tmp_path, *one, *mode, script=script, through=container) as program:
         program.wait_for("parent 1")
         os.kill(children(program.process.pid)[0], signal.SIGTERM)
         assert program.status() == 128 + signal.SIGTERM
 
 
-def test_as_pid_1_it_stops_on_sigterm_while_fetching_secrets(node: Node, one: list, container: list, tmp_path: Path) -> None:
+def test_as_pid_1_it_stops_on_sigterm_while_fetching_secrets(
+    node: Node, one: list, container: list, tmp_path: Path
+) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(START_SECONDS)
         endpoint = f"https://127.0.0.1:{silent.getsockname()[1]}"
-        with launched(node, tmp_path, *one, "--endpoint-url", endpoint, script="echo started", through=container) as program, silent.accept()[0]:
+        with (
+            launched(
+                node, tmp_path, *one, "--endpoint-url", endpoint, script="echo started", through=container
+            ) as program,
+            silent.accept()[0],
+        ):
             os.kill(children(program.process.pid)[0], signal.SIGTERM)
             assert (program.status(), program.lines) == (128 + signal.SIGTERM, [])

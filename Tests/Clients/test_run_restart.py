@@ -1,6 +1,7 @@
 """`conclave run --restart`: when and how a program is restarted, including during rotations of a real database
 password.
 """
+
 from __future__ import annotations
 
 import json
@@ -52,7 +53,9 @@ def test_restarts_only_when_a_variable_gets_a_new_valid_value(node: Node, sm: An
         assert app.log.count("restarting the program (variables: A)") == 2
 
 
-def test_restarts_when_a_secret_under_the_prefix_is_added_or_deleted(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
+def test_restarts_when_a_secret_under_the_prefix_is_added_or_deleted(
+    node: Node, sm: Any, name: str, tmp_path: Path
+) -> None:
     sm.create_secret(Name=f"{name}/a", SecretString="1")
     script = f"""trap 'echo usr1; kill $!; exit' USR1; echo "[$A] [$B]"; {IDLE}"""
     with launched(node, tmp_path, "--prefix", f"{name}/", *PUSH_ONLY, "--restart-signal", "USR1", script=script) as app:
@@ -68,7 +71,17 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
     sm.create_secret(Name=name, SecretString="1")
     entry_point = ["sh", "-c", 'sleep 1000 & echo $! > sibling; exec "$@"', "sh"]
     script = """(trap '' TERM; echo "start $A"; exec sleep 1000) & echo $! > server$A; wait"""
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shutdown-grace-seconds", 1, script=script, through=entry_point) as app:
+    with launched(
+        node,
+        tmp_path,
+        "--env",
+        f"A={name}",
+        *PUSH_ONLY,
+        "--shutdown-grace-seconds",
+        1,
+        script=script,
+        through=entry_point,
+    ) as app:
         app.wait_for("start 1")
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("start 2")
@@ -92,17 +105,23 @@ def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, 
     user = new_name("run-")
     file = tmp_path / "keys"
     iam.create_user(UserName=user)
-    iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
+    iam.put_user_policy(
+        UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*")
+    )
     file.touch(0o600)
 
     def new_key() -> str:
         key = iam.create_access_key(UserName=user)["AccessKey"]
-        file.write_text(f"[default]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
+        file.write_text(
+            f"[default]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n"
+        )
         return str(key["AccessKeyId"])
 
     old = new_key()
     sm.create_secret(Name=name, SecretString="1")
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shared-credentials-file", file, script=GRACEFUL_SCRIPT) as app:
+    with launched(
+        node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shared-credentials-file", file, script=GRACEFUL_SCRIPT
+    ) as app:
         app.wait_for("start 1")
         new_key()
         # The pending watch request was signed with the old key. This change completes it, so the next request uses the
@@ -116,7 +135,9 @@ def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, 
 
 def test_program_keeps_running_during_a_cluster_outage(own_node: Node, name: str, tmp_path: Path) -> None:
     own_node.client().create_secret(Name=name, SecretString="1")
-    with launched(own_node, tmp_path, "--env", f"A={name}", "--restart", "--refresh-seconds", 1, script=GRACEFUL_SCRIPT) as app:
+    with launched(
+        own_node, tmp_path, "--env", f"A={name}", "--restart", "--refresh-seconds", 1, script=GRACEFUL_SCRIPT
+    ) as app:
         app.wait_for("start 1")
         own_node.stop()
         app.wait_for_log("the program keeps running with the old ones (reason: no answer from")
@@ -146,25 +167,50 @@ def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cl
         admin_secret = sm.create_secret(Name="keeper", SecretString=json.dumps(database.administrator))
         logins = [database.new_user().but(masterarn=admin_secret["ARN"])]
         sm.create_secret(Name="db", SecretString=json.dumps(logins[0]))
-        made = command(leader, "function", "create", "db", "--kind", "postgresql-alternating-users", "--secret", "db", "--read-secret", "keeper")
+        made = command(
+            leader,
+            "function",
+            "create",
+            "db",
+            "--kind",
+            "postgresql-alternating-users",
+            "--secret",
+            "db",
+            "--read-secret",
+            "keeper",
+        )
         assert made.returncode == 0, made.stderr
-        members = {"PGHOST": "host", "PGPORT": "port", "PGDATABASE": "dbname", "PGUSER": "username", "PGPASSWORD": "password"}
+        members = {
+            "PGHOST": "host",
+            "PGPORT": "port",
+            "PGDATABASE": "dbname",
+            "PGUSER": "username",
+            "PGPASSWORD": "password",
+        }
         (tmp_path / "app.env").write_text("".join(f"{variable}=db#{member}\n" for variable, member in members.items()))
         script = f"""trap exit TERM; echo start
             while :; do {program("psql")} -XwAtc 'SELECT session_user, item FROM orders' || echo failed; sleep 0.2; done"""
         endpoints = ",".join(node.endpoint for node in (leader, *others))
-        with launched(leader, tmp_path, "--env-file", "app.env", "--endpoint-url", endpoints, *PUSH_ONLY, script=script) as app:
+        with launched(
+            leader, tmp_path, "--env-file", "app.env", "--endpoint-url", endpoints, *PUSH_ONLY, script=script
+        ) as app:
 
             def wait_for_login() -> None:
                 app.wait_for("start", count=len(logins))
-                wait_for(lambda: app.lines[-1] == f"{logins[-1]['username']}|tea", START_SECONDS, "a login of the current user")
+                wait_for(
+                    lambda: app.lines[-1] == f"{logins[-1]['username']}|tea",
+                    START_SECONDS,
+                    "a login of the current user",
+                )
 
             wait_for_login()
             for turn in range(10):
                 if turn == 4:
                     leader.kill()
                 rules = {"AutomaticallyAfterDays": 30}
-                version = sm.rotate_secret(SecretId="db", RotationLambdaARN=made.stdout.strip(), RotationRules=rules)["VersionId"]
+                version = sm.rotate_secret(SecretId="db", RotationLambdaARN=made.stdout.strip(), RotationRules=rules)[
+                    "VersionId"
+                ]
                 wait_for_event(others[0], "db", version, "succeeded")
                 logins.append(Login(json.loads(sm.get_secret_value(SecretId="db")["SecretString"])))
                 wait_for_login()

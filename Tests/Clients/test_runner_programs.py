@@ -1,4 +1,5 @@
 """Well-behaved and misbehaving programs in the runner's sandbox."""
+
 from __future__ import annotations
 
 import io
@@ -37,7 +38,9 @@ answer() { curl -sS -o /dev/null --data-binary @- "$@" "$api/$id/response"; }
 
 @pytest.fixture(scope="module")
 def account(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Account]:
-    with node_with_runner(tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1) as made:
+    with node_with_runner(
+        tmp_path_factory.mktemp("programs"), "--tmp-mib", 4, "--processes-max", 24, "--cache-mib", 1
+    ) as made:
         yield made
 
 
@@ -47,7 +50,11 @@ def zipped(files: dict) -> bytes:
     with zipfile.ZipFile(content, "w") as archive:
         for name, text in files.items():
             entry = zipfile.ZipInfo(name)
-            mode = stat.S_IFLNK | 0o777 if isinstance(text, Path) else stat.S_IFREG | (0o700 if text[:2] == "#!" else 0o600)
+            mode = (
+                stat.S_IFLNK | 0o777
+                if isinstance(text, Path)
+                else stat.S_IFREG | (0o700 if text[:2] == "#!" else 0o600)
+            )
             entry.external_attr = mode << 16
             archive.writestr(entry, str(text) if isinstance(text, Path) else text, zipfile.ZIP_DEFLATED, 1)
     return content.getvalue()
@@ -55,11 +62,15 @@ def zipped(files: dict) -> bytes:
 
 def run_python(account: Account, body: str, event: Any = None, **options: Any) -> Outcome:
     code = "import os, time\ndef handler(event, context):\n" + textwrap.indent(textwrap.dedent(body), "    ")
-    return account.invoke(account.function("main.handler", zipped({"main.py": code}), runtime="python3.12", **options), event)
+    return account.invoke(
+        account.function("main.handler", zipped({"main.py": code}), runtime="python3.12", **options), event
+    )
 
 
 def run_shell(account: Account, lines: str, event: Any = None, files: dict | None = None, **options: Any) -> Outcome:
-    return account.invoke(account.function("any", zipped({"bootstrap": BOOTSTRAP + lines, **(files or {})}), **options), event)
+    return account.invoke(
+        account.function("any", zipped({"bootstrap": BOOTSTRAP + lines, **(files or {})}), **options), event
+    )
 
 
 def unique_sleep_command() -> str:
@@ -76,12 +87,16 @@ def is_running(command: str) -> bool:
 
 
 def test_python_function_calls_the_cluster_as_its_role(account: Account) -> None:
-    outcome = run_python(account, """
+    outcome = run_python(
+        account,
+        """
         import boto3
         print("for the log")
         assert 0 < context.get_remaining_time_in_millis() <= 25000 and os.environ["SECRETS_MANAGER_ENDPOINT"] == os.environ["AWS_ENDPOINT_URL"]
         return [event, boto3.client("sts").get_caller_identity()["Arn"]]
-        """, {"é": 1})
+        """,
+        {"é": 1},
+    )
     assert outcome.result[0] == {"é": 1} and f":assumed-role/{account.role.split('/')[-1]}/" in outcome.result[1]
     assert "for the log" in outcome.log and "for the log" not in (account.node.directory / "runner" / "log").read_text()
 
@@ -93,9 +108,24 @@ def test_python_errors_are_reported(account: Account) -> None:
 
 def test_environment_has_only_configured_and_standard_variables(account: Account) -> None:
     odd = "two words\n${V0} 'é\" \\ #"
-    outcome = run_python(account, "return {k: v for k, v in os.environ.items() if not k.startswith(('AWS_', 'LAMBDA_'))}", ODD=odd, LD_PRELOAD="/none.so")
+    outcome = run_python(
+        account,
+        "return {k: v for k, v in os.environ.items() if not k.startswith(('AWS_', 'LAMBDA_'))}",
+        ODD=odd,
+        LD_PRELOAD="/none.so",
+    )
     assert set(outcome.result) == {
-        "ODD", "LD_PRELOAD", "PATH", "LANG", "TZ", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "SECRETS_MANAGER_ENDPOINT", "_HANDLER", "_X_AMZN_TRACE_ID"}
+        "ODD",
+        "LD_PRELOAD",
+        "PATH",
+        "LANG",
+        "TZ",
+        "LD_LIBRARY_PATH",
+        "SSL_CERT_FILE",
+        "SECRETS_MANAGER_ENDPOINT",
+        "_HANDLER",
+        "_X_AMZN_TRACE_ID",
+    }
     assert outcome.result["ODD"] == odd
     assert outcome.log.count("/none.so") == 1, "the programs that build the sandbox must not have tried to load it"
 
@@ -105,17 +135,20 @@ def test_custom_runtime_can_post_its_response(account: Account, how: str) -> Non
     assert run_shell(account, f"answer {how} </tmp/event", {"a": "b" * 5000}).result == {"a": "b" * 5000}
 
 
-@pytest.mark.parametrize(("lines", "error"), [
-    ("exit 0", "Runtime.ExitError"),
-    ("kill -SEGV $$", "Runtime.ExitError"),
-    ("head -c 100000 /dev/urandom >/dev/stderr; exit 3", "Runtime.ExitError"),
-    ("id=other; echo 1 | answer", "Runtime.ExitError"),
-    (r"printf '\377\376' | answer", "Runtime.InvalidResponse"),
-    ("head -c 250000 /dev/zero | answer", "Runtime.InvalidResponse"),
-    ("yes | head -c 300000 | answer; sleep 20", "Function.ResponseSizeTooLarge"),
-    ("yes", "Runtime.TooMuchOutput"),
-    ("for i in 1 2 3 4; do dd if=/dev/zero bs=50M | sleep 60 & done; wait", "Runtime.OutOfMemory"),
-])
+@pytest.mark.parametrize(
+    ("lines", "error"),
+    [
+        ("exit 0", "Runtime.ExitError"),
+        ("kill -SEGV $$", "Runtime.ExitError"),
+        ("head -c 100000 /dev/urandom >/dev/stderr; exit 3", "Runtime.ExitError"),
+        ("id=other; echo 1 | answer", "Runtime.ExitError"),
+        (r"printf '\377\376' | answer", "Runtime.InvalidResponse"),
+        ("head -c 250000 /dev/zero | answer", "Runtime.InvalidResponse"),
+        ("yes | head -c 300000 | answer; sleep 20", "Function.ResponseSizeTooLarge"),
+        ("yes", "Runtime.TooMuchOutput"),
+        ("for i in 1 2 3 4; do dd if=/dev/zero bs=50M | sleep 60 & done; wait", "Runtime.OutOfMemory"),
+    ],
+)
 def test_a_program_that_misbehaves_fails(account: Account, lines: str, error: str) -> None:
     assert run_shell(account, lines).error == error
 
@@ -129,17 +162,27 @@ def test_nothing_outlives_an_invocation(account: Account) -> None:
 
 
 def test_processes_are_limited(account: Account) -> None:
-    assert 10 < run_python(account, """
+    assert (
+        10
+        < run_python(
+            account,
+            """
         for count in range(100):
             try:
                 os.posix_spawn("/bin/sleep", ["sleep", "60"], {})
             except BlockingIOError:
                 return count
-        """).result < 24
+        """,
+        ).result
+        < 24
+    )
 
 
 def check_confinement(account: Account, *hidden: Path) -> None:
-    assert run_shell(account, """
+    assert (
+        run_shell(
+            account,
+            """
         found=$(
             echo "$HIDDEN" | while read -r path; do [ ! -e "$path" ] || echo "sees $path"; done
             for folder in / /etc /dev /dev/shm /usr/lib /var/task; do [ ! -w $folder ] || echo "writes $folder"; done
@@ -151,7 +194,11 @@ def check_confinement(account: Account, *hidden: Path) -> None:
             ! grep -qs -e '--work[-]dir' /proc/[0-9]*/cmdline || echo "sees the runner"
             ! head -c 5M /dev/zero >/tmp/large || echo "fills memory")
         echo '"'$found'"' | answer
-        """, HIDDEN="\n".join(map(str, (account.node.data, Path(__file__), *hidden)))).result == ""
+        """,
+            HIDDEN="\n".join(map(str, (account.node.data, Path(__file__), *hidden))),
+        ).result
+        == ""
+    )
 
 
 def test_program_is_isolated_from_the_host(account: Account) -> None:
@@ -170,11 +217,14 @@ def test_non_root_runner_confines_programs(own_node: Node) -> None:
 
 def test_port_and_id_are_not_enough_to_take_or_answer_an_event(account: Account) -> None:
     """The port and the request ID are all that another function could find out."""
-    assert run_shell(account, """
+    assert run_shell(
+        account,
+        """
         port=${AWS_LAMBDA_RUNTIME_API#*:}
         ask() { route=$1; shift; curl -s -o /dev/null -w '%{http_code}' "$@" "http://127.0.0.1:$port/2018-06-01/runtime/invocation/$route"; }
         echo "[$(ask next), $(ask $id/response -d 1), $(ask $id/error -d 1 -H "Host: r0.runtime.internal:$port")]" | answer
-        """).result == [403, 403, 403]
+        """,
+    ).result == [403, 403, 403]
 
 
 def test_concurrent_invocations_get_their_own_events(account: Account) -> None:
@@ -187,7 +237,10 @@ def test_malicious_zips_cannot_touch_files_outside(account: Account, tmp_path: P
     (tmp_path / "mine").touch(0o600)
     assert run_shell(account, "", files={"../out": "x"}).error == "Function.InvalidCode"
     assert run_shell(account, "", files={"link": tmp_path, "link/out": "x"}).error is not None
-    assert run_shell(account, "[ -L link ] && [ ! -e link ] && echo 1 | answer", files={"link": tmp_path / "mine"}).result == 1
+    assert (
+        run_shell(account, "[ -L link ] && [ ! -e link ] && echo 1 | answer", files={"link": tmp_path / "mine"}).result
+        == 1
+    )
     assert [(path.name, path.stat().st_mode & 0o777) for path in tmp_path.iterdir()] == [("mine", 0o600)]
     assert run_shell(account, "", files={"bootstrap": "not executable"}).error == "Runtime.InvalidEntrypoint"
 
@@ -205,17 +258,29 @@ def test_zip_with_unzip_warnings_is_refused_with_the_cause(account: Account) -> 
     for flags in (6, encrypted.find(b"PK\1\2") + 8):
         encrypted[flags] |= 1
     causes = {
-        "backslashes": single_file_zip("lib\\file", system=0), "begin with a slash": single_file_zip("/file"), "with '../'": single_file_zip("../file"), "is encrypted": bytes(encrypted),
-        "compressed by a method": single_file_zip("file", method=zipfile.ZIP_LZMA), "is damaged": single_file_zip("file").replace(b"xxx", b"yyy")}
+        "backslashes": single_file_zip("lib\\file", system=0),
+        "begin with a slash": single_file_zip("/file"),
+        "with '../'": single_file_zip("../file"),
+        "is encrypted": bytes(encrypted),
+        "compressed by a method": single_file_zip("file", method=zipfile.ZIP_LZMA),
+        "is damaged": single_file_zip("file").replace(b"xxx", b"yyy"),
+    }
     for cause, code in causes.items():
         outcome = account.invoke(account.function("any", code))
         assert outcome.error == "Function.InvalidCode" and cause in outcome.answer["errorMessage"]
 
 
 def test_system_libraries_take_precedence_over_bundled_ones(account: Account) -> None:
-    code = "import ctypes, zlib\ndef handler(event, context):\n    return ctypes.CDLL('libmine.so').zlibVersion() != 0\n"
+    code = (
+        "import ctypes, zlib\ndef handler(event, context):\n    return ctypes.CDLL('libmine.so').zlibVersion() != 0\n"
+    )
     system = next(Path("/usr/lib").glob("*-linux-gnu/libz.so.1"))
-    files = {"main.py": code, "libz.so.1": "no library", "lib/libc.so.6": "no library", "lib/libmine.so": system.read_bytes()}
+    files = {
+        "main.py": code,
+        "libz.so.1": "no library",
+        "lib/libc.so.6": "no library",
+        "lib/libmine.so": system.read_bytes(),
+    }
     assert account.invoke(account.function("main.handler", zipped(files), runtime="python3.12")).result is True
     assert run_shell(account, "echo 1 | answer", files={"libz.so.1": "no library"}).result == 1
 
@@ -276,25 +341,32 @@ def test_killed_runner_leaves_no_processes(own_node: Node, tmp_path: Path) -> No
 @LONG
 @pytest.mark.skipif(not can_change_hosts(), reason="needs a mount namespace")
 @pytest.mark.parametrize("setting", [0, 1])
-def test_ubuntu_namespace_restriction_is_mentioned_only_if_enabled(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: int) -> None:
+def test_ubuntu_namespace_restriction_is_mentioned_only_if_enabled(
+    own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setting: int
+) -> None:
     """A test directory is mounted over /proc/sys/kernel, in a mount namespace that only the runner uses."""
     (tmp_path / "kernel").mkdir()
     (tmp_path / "kernel" / "apparmor_restrict_unprivileged_userns").write_text(f"{setting}\n")
     scripts = {
         "bwrap": "echo 'bwrap: setting up uid map: Permission denied'; exit 1",
-        "conclave": f"""exec unshare --mount sh -c 'mount --bind {tmp_path}/kernel /proc/sys/kernel && exec "$0" "$@"' '{executable()}' "$@\""""}
+        "conclave": f"""exec unshare --mount sh -c 'mount --bind {tmp_path}/kernel /proc/sys/kernel && exec "$0" "$@"' '{executable()}' "$@\"""",
+    }
     for name, script in scripts.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
     monkeypatch.setattr("support.runner.executable", lambda: str(tmp_path / "conclave"))
     with running(own_node, tmp_path, PATH=f"{tmp_path}:/usr/bin:/bin") as runner:
-        assert "uid map" in runner.log and ("kernel.apparmor_restrict_unprivileged_userns=1" in runner.log) == bool(setting)
+        assert "uid map" in runner.log and ("kernel.apparmor_restrict_unprivileged_userns=1" in runner.log) == bool(
+            setting
+        )
 
 
 def test_without_a_sandbox_programs_fail_but_built_in_functions_run(own_node: Node, tmp_path: Path) -> None:
     account = Account(own_node)
     with running(own_node, tmp_path, PATH=str(tmp_path)) as runner:
-        assert "install bubblewrap" in runner.log and "install bubblewrap" in run_shell(account, "").answer["errorMessage"]
+        assert (
+            "install bubblewrap" in runner.log and "install bubblewrap" in run_shell(account, "").answer["errorMessage"]
+        )
         (tmp_path / "bwrap").write_text("#!/bin/sh\necho 'bwrap: not here'; exit 1\n")
         (tmp_path / "bwrap").chmod(0o755)
         assert "bwrap: not here" in run_shell(account, "").answer["errorMessage"]

@@ -1,4 +1,5 @@
 """Scheduled snapshots and the audit archive in S3, commands that take an s3:// URL, and S3 failures."""
+
 from __future__ import annotations
 
 import gzip
@@ -50,7 +51,7 @@ def call_many(node: Node, operation: str, count: int, members: Callable[[int], d
     def call(numbers: range) -> None:
         with node.connect(timeout=120) as connection:
             for start in range(0, len(numbers), 16):
-                requests = [node.sign(operation, members(number)).render() for number in numbers[start:start + 16]]
+                requests = [node.sign(operation, members(number)).render() for number in numbers[start : start + 16]]
                 connection.send(b"".join(requests))
                 assert all(connection.read_answer().status == 200 for _ in requests)
 
@@ -84,7 +85,9 @@ def shared_saver(store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iter
 def saver(shared_saver: Saver) -> Iterator[Saver]:
     yield shared_saver
     shared_saver.calm()
-    assert not list((shared_saver.node.data / "snapshots").iterdir()), "a snapshot on its way was left on the node's disk"
+    assert not list((shared_saver.node.data / "snapshots").iterdir()), (
+        "a snapshot on its way was left on the node's disk"
+    )
 
 
 # ---------------------------------------------------------------- normal operation
@@ -118,13 +121,23 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
 def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_path: Path) -> None:
     seal_key = shutil.copy(saver.node.data / "seal.key", tmp_path)
     variables = {
-        "CONCLAVE_S3_ENDPOINT_URL": saver.gate.url, "CONCLAVE_S3_CA_FILE": str(saver.store.authority.file),
-        "AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": saver.store.secret,
+        "CONCLAVE_S3_ENDPOINT_URL": saver.gate.url,
+        "CONCLAVE_S3_CA_FILE": str(saver.store.authority.file),
+        "AWS_ACCESS_KEY_ID": KEY_ID,
+        "AWS_SECRET_ACCESS_KEY": saver.store.secret,
     }
-    assert snapshot("inspect", f"{saver.url}/", "--seal-key-file", seal_key, **variables)["file"] == f"{saver.url}/{saver.names()[-1]}"
+    assert (
+        snapshot("inspect", f"{saver.url}/", "--seal-key-file", seal_key, **variables)["file"]
+        == f"{saver.url}/{saver.names()[-1]}"
+    )
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(seal_key)])
     restored.secret_access_key = saver.node.secret_access_key
-    assert snapshot("restore", f"{saver.url}/", "--data-dir", restored.data, "--seal-key-file", seal_key, **variables)["secrets"] == 131
+    assert (
+        snapshot("restore", f"{saver.url}/", "--data-dir", restored.data, "--seal-key-file", seal_key, **variables)[
+            "secrets"
+        ]
+        == 131
+    )
     assert [path.name for path in restored.directory.iterdir()] == ["data"]
     try:
         assert restored.start().client().get_secret_value(SecretId="app/db")["SecretString"] == saver.value
@@ -141,7 +154,9 @@ def test_one_secret_can_be_restored_from_s3(saver: Saver) -> None:
         assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
 
 
-def test_web_identity_works_without_an_access_key(make_node: Callable[..., Node], store: Store, gate: S3Proxy, tmp_path: Path) -> None:
+def test_web_identity_works_without_an_access_key(
+    make_node: Callable[..., Node], store: Store, gate: S3Proxy, tmp_path: Path
+) -> None:
     bucket = store.new_bucket()
     token = tmp_path / "token"
     token.write_text(store.provider.token())
@@ -152,7 +167,9 @@ def test_web_identity_works_without_an_access_key(make_node: Callable[..., Node]
     node.stop()
     calls = [request for request in gate.seen if request.operation != "STS"]
     assert all(request.headers.get("user-agent") for request in gate.seen), "some firewalls refuse requests without one"
-    assert all("x-amz-security-token" in request.headers for request in calls) and len(gate.seen) - len(calls) <= 3 < len(calls)
+    assert all("x-amz-security-token" in request.headers for request in calls) and len(gate.seen) - len(
+        calls
+    ) <= 3 < len(calls)
 
     listing = ["list", f"s3://{bucket}", *gate.place, "--s3-role-arn", ROLE, "--s3-web-identity-token-file", token]
     assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
@@ -168,22 +185,35 @@ KMS_KEY = "arn:aws:kms:us-east-1:123456789012:alias/backups"
 
 def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], **start: Any) -> None:
     """Runs the node until it has saved and drilled a snapshot, and archived its records."""
-    node.start(options=["--snapshot-url", f"s3://{bucket}/snapshots", "--audit-archive-url", f"s3://{bucket}/trail", *options], **start)
+    node.start(
+        options=["--snapshot-url", f"s3://{bucket}/snapshots", "--audit-archive-url", f"s3://{bucket}/trail", *options],
+        **start,
+    )
     schedule(node, "--every", "1d")
     outcomes = ("restored the newest snapshot as a test", '"level":"error"')
     wait_for(lambda: any(words in node.log.read_text() for words in outcomes), 30, "a snapshot and its drill")
-    assert "proved_at" in wait_for(lambda: (status := schedule(node)).keys() & {"proved_at", "save_failure"} and status, 30, "the result")
+    assert "proved_at" in wait_for(
+        lambda: (status := schedule(node)).keys() & {"proved_at", "save_failure"} and status, 30, "the result"
+    )
     node.stop()
     assert len(store.keys(bucket, "snapshots/")) == 1 and store.keys(bucket, "trail/")
 
 
-@pytest.mark.parametrize("options, required", [
-    pytest.param(["--s3-kms-key-id", KMS_KEY], {ENCRYPTION: "aws:kms", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="key"),
-    pytest.param(["--s3-server-side-encryption", "AES256"], {ENCRYPTION: "AES256"}, id="AES256", marks=LONG),
-    pytest.param(
-        ["--s3-server-side-encryption", "aws:kms:dsse", "--s3-kms-key-id", KMS_KEY],
-        {ENCRYPTION: "aws:kms:dsse", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="dsse", marks=LONG),
-])
+@pytest.mark.parametrize(
+    "options, required",
+    [
+        pytest.param(
+            ["--s3-kms-key-id", KMS_KEY], {ENCRYPTION: "aws:kms", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY}, id="key"
+        ),
+        pytest.param(["--s3-server-side-encryption", "AES256"], {ENCRYPTION: "AES256"}, id="AES256", marks=LONG),
+        pytest.param(
+            ["--s3-server-side-encryption", "aws:kms:dsse", "--s3-kms-key-id", KMS_KEY],
+            {ENCRYPTION: "aws:kms:dsse", f"{ENCRYPTION}-aws-kms-key-id": KMS_KEY},
+            id="dsse",
+            marks=LONG,
+        ),
+    ],
+)
 def test_only_requests_that_create_an_object_ask_for_encryption(
     make_node: Callable[..., Node], store: Store, gate: S3Proxy, options: list[str], required: dict
 ) -> None:
@@ -191,7 +221,9 @@ def test_only_requests_that_create_an_object_ask_for_encryption(
     save_and_archive(make_node(), store, store.new_bucket(), [*gate.flags, *options])
     for request in gate.seen:
         sent = {name: value for name, value in request.headers.items() if name.startswith(ENCRYPTION)}
-        assert sent == (required if request.operation in ("CreateMultipartUpload", "PutObject") else {}), request.operation
+        assert sent == (required if request.operation in ("CreateMultipartUpload", "PutObject") else {}), (
+            request.operation
+        )
         assert all(name in request.headers["authorization"] for name in sent), "S3 refuses unsigned x-amz- headers"
 
 
@@ -207,7 +239,12 @@ def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Sto
 @LONG
 @pytest.mark.parametrize("path", ["", "/s3"], ids=["without a path", "with a path"])
 def test_virtual_addressing_names_the_bucket_in_the_host(
-    make_node: Callable[..., Node], store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest, path: str
+    make_node: Callable[..., Node],
+    store: Store,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    request: pytest.FixtureRequest,
+    path: str,
 ) -> None:
     if not can_change_hosts():
         pytest.skip("names for one process need root")
@@ -221,17 +258,30 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     endpoint = f"localhost:{gate.server_address[1]}"
     options = ["--s3-endpoint-url", f"https://{endpoint}{path}", *gate.flags[2:], "--s3-addressing-style", "virtual"]
     save_and_archive(make_node(), store, bucket, options, through=with_hosts(hosts))
-    assert all(sent.headers["host"] == f"{bucket}.{endpoint}" and sent.target.startswith(path) and bucket not in sent.target for sent in gate.seen)
+    assert all(
+        sent.headers["host"] == f"{bucket}.{endpoint}" and sent.target.startswith(path) and bucket not in sent.target
+        for sent in gate.seen
+    )
 
 
 def test_a_refusal_names_the_setting_that_the_store_requires(gate: S3Proxy) -> None:
     denial = (
-        f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on resource: arn:aws:s3:::bucket/{'folder/' * 12} "
-        "with an explicit deny in a resource-based policy")
+        f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on "
+        f"resource: arn:aws:s3:::bucket/{'folder/' * 12} "
+        "with an explicit deny in a resource-based policy"
+    )
     for code, message, advice in [
         ("AccessDenied", denial, "set s3-server-side-encryption or s3-kms-key-id"),
-        ("SecondLevelDomainForbidden", "Please use virtual hosted style to access", "set s3-addressing-style to virtual"),
-        ("PathStyleDomainForbidden", "The bucket must be addressed using COS virtual-styled domain", "set s3-addressing-style to virtual"),
+        (
+            "SecondLevelDomainForbidden",
+            "Please use virtual hosted style to access",
+            "set s3-addressing-style to virtual",
+        ),
+        (
+            "PathStyleDomainForbidden",
+            "The bucket must be addressed using COS virtual-styled domain",
+            "set s3-addressing-style to virtual",
+        ),
     ]:
         reply = Reply(403, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
         gate.weather = lambda _, reply=reply: reply
@@ -254,13 +304,22 @@ def corrupt_downloads(request: Request) -> Reply:
 
 
 @LONG
-@pytest.mark.parametrize("weather, reason", [
-    pytest.param(lambda _: None, "no answer from https://", id="away"),
-    pytest.param(drop_second_part, "cannot upload 's3://", id="cut"),
-    pytest.param(only_for("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")), "InvalidPart", id="error behind status 200"),
-    pytest.param(corrupt_downloads, "returns other bytes", id="altered"),
-])
-def test_failed_save_keeps_old_snapshots_and_leaves_no_partial_upload(saver: Saver, weather: Responder, reason: str) -> None:
+@pytest.mark.parametrize(
+    "weather, reason",
+    [
+        pytest.param(lambda _: None, "no answer from https://", id="away"),
+        pytest.param(drop_second_part, "cannot upload 's3://", id="cut"),
+        pytest.param(
+            only_for("CompleteMultipartUpload", lambda _: error(200, "InvalidPart")),
+            "InvalidPart",
+            id="error behind status 200",
+        ),
+        pytest.param(corrupt_downloads, "returns other bytes", id="altered"),
+    ],
+)
+def test_failed_save_keeps_old_snapshots_and_leaves_no_partial_upload(
+    saver: Saver, weather: Responder, reason: str
+) -> None:
     before = saver.names()
     assert reason in saver.fail(weather)
     saver.calm()
@@ -270,7 +329,11 @@ def test_failed_save_keeps_old_snapshots_and_leaves_no_partial_upload(saver: Sav
 @LONG
 def test_corrupt_object_is_deleted_later_if_the_first_delete_fails(saver: Saver) -> None:
     before = saver.names()
-    reason = saver.fail(lambda request: error(403, "AccessDenied") if request.operation == "DeleteObject" else corrupt_downloads(request))
+    reason = saver.fail(
+        lambda request: (
+            error(403, "AccessDenied") if request.operation == "DeleteObject" else corrupt_downloads(request)
+        )
+    )
     saver.calm()
     [corrupt] = set(saver.names()) - set(before)
     assert corrupt in reason and "delete that object" in reason
@@ -307,29 +370,48 @@ def test_transient_failures_are_retried(saver: Saver) -> None:
 
 
 @LONG
-@pytest.mark.parametrize("reply", [error(200, "ServiceUnavailable"), Reply(200, {}, b" \n  ")], ids=["ServiceUnavailable", "only blanks"])
+@pytest.mark.parametrize(
+    "reply", [error(200, "ServiceUnavailable"), Reply(200, {}, b" \n  ")], ids=["ServiceUnavailable", "only blanks"]
+)
 def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply: Reply) -> None:
     replies = [reply]
-    new = saver.save(only_for("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward()))
+    new = saver.save(
+        only_for("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward())
+    )
     assert new == saver.listed()[-1] and not replies
 
 
-@pytest.mark.parametrize("status, code", [
-    (400, "KMS.DisabledException"), pytest.param(403, "InvalidObjectState", marks=LONG), pytest.param(403, "AccessDenied", marks=LONG),
-])
+@pytest.mark.parametrize(
+    "status, code",
+    [
+        (400, "KMS.DisabledException"),
+        pytest.param(403, "InvalidObjectState", marks=LONG),
+        pytest.param(403, "AccessDenied", marks=LONG),
+    ],
+)
 def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: int, code: str) -> None:
     last = saver.names()[-1]
     logged = len(saver.node.log.read_text())
-    new = saver.save(only_for("GetObject", lambda request: error(status, code) if last in request.target else request.forward()))
+    new = saver.save(
+        only_for("GetObject", lambda request: error(status, code) if last in request.target else request.forward())
+    )
     assert saver.names() == [last, new]
-    warnings = [line for line in saver.node.log.read_text()[logged:].splitlines() if '"level":"warning"' in line and code in line]
-    assert bool(warnings) == (code != "InvalidObjectState"), "an archived snapshot is in order, and an unreadable one is not"
+    warnings = [
+        line
+        for line in saver.node.log.read_text()[logged:].splitlines()
+        if '"level":"warning"' in line and code in line
+    ]
+    assert bool(warnings) == (code != "InvalidObjectState"), (
+        "an archived snapshot is in order, and an unreadable one is not"
+    )
 
 
 @LONG
 def test_undeletable_snapshot_does_not_block_pruning_of_others(saver: Saver) -> None:
     locked = saver.names()[0]
-    weather = only_for("DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward())
+    weather = only_for(
+        "DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward()
+    )
     new = [saver.save(weather) for _ in range(KEPT + 1)]
     assert saver.names() == [locked, *new[-KEPT:]]
     assert locked in wait_for_finding(saver.node, "backup-not-pruned")["text"]
@@ -358,7 +440,9 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
     # The node starts even without its S3 credentials file.
     saver.store.credentials.unlink()
     saver.node.start()
-    assert "No such file" in wait_for(lambda: schedule(saver.node).get("save_failure"), 30, "the schedule to rest", every=0.2)
+    assert "No such file" in wait_for(
+        lambda: schedule(saver.node).get("save_failure"), 30, "the schedule to rest", every=0.2
+    )
     saver.calm()
     saver.save()
     assert saver.store.uploads(saver.bucket) == [foreign]
@@ -380,7 +464,15 @@ def test_failed_download_leaves_no_files(saver: Saver, tmp_path: Path) -> None:
     def cut(request: Request) -> Reply | None:
         return None if request.headers.get("range", "").startswith(f"bytes={PART_BYTES}-") else request.forward()
 
-    restore = ["restore", f"{saver.url}/", "--data-dir", tmp_path / "new", "--seal-key-file", saver.node.data / "seal.key", *saver.gate.flags]
+    restore = [
+        "restore",
+        f"{saver.url}/",
+        "--data-dir",
+        tmp_path / "new",
+        "--seal-key-file",
+        saver.node.data / "seal.key",
+        *saver.gate.flags,
+    ]
     for weather, reason in ((cut, "cannot download 's3://"), (corrupt_downloads, "altered")):
         saver.gate.weather = weather
         assert reason in refusal(conclave("operator", "snapshot", *restore))
@@ -426,7 +518,9 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3P
     key.write_bytes(os.urandom(32))
     key.chmod(0o600)
     for cluster in ("aaaaaaaa", "bbbbbbbb"):
-        store.client.put_object(Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot")
+        store.client.put_object(
+            Bucket=bucket, Key=f"two/conclave-{cluster}-1-20260101T000000Z.snapshot", Body=b"no snapshot"
+        )
     # A restored copy began its own schedule on 31 January, while the original cluster kept saving snapshots.
     for name in ("1-20260201T000000Z", "697e0a00-20260202T000000Z"):
         store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
@@ -436,7 +530,10 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3P
         (["list", f"s3://{bucket}/a/../b", *gate.flags], "'..'"),
         (["list", "s3://no-such-bucket", *gate.flags], "NoSuchBucket"),
         (["list", f"s3://{bucket}", *gate.place], "no credentials for S3"),
-        (["list", f"s3://{bucket}", "--s3-endpoint-url", gate.url, "--s3-credentials-file", store.credentials], "s3-ca-file"),
+        (
+            ["list", f"s3://{bucket}", "--s3-endpoint-url", gate.url, "--s3-credentials-file", store.credentials],
+            "s3-ca-file",
+        ),
         (["restore", f"s3://{bucket}/two", *restore], "end the address with '/'"),
         (["restore", f"s3://{bucket}/none/", *restore], "has no scheduled snapshot"),
         (["restore", f"s3://{bucket}/two/", *restore], "several clusters"),
@@ -446,7 +543,10 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3P
     ]:
         assert reason in refusal(conclave("operator", "snapshot", *arguments)), arguments
     assert list(tmp_path.iterdir()) == [key]
-    for reply, reason in [(Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"), (error(403, "A\x1b[2J\nB"), "refuses: A")]:
+    for reply, reason in [
+        (Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"),
+        (error(403, "A\x1b[2J\nB"), "refuses: A"),
+    ]:
         gate.weather = lambda _, reply=reply: reply
         message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *gate.flags))
         assert reason in message and "\x1b" not in message
@@ -459,13 +559,22 @@ def test_check_rejects_invalid_s3_settings(gate: S3Proxy, tmp_path: Path) -> Non
         (["--snapshot-directory", "s3://bucket"], "give it as snapshot-url"),
         ([*url, "--s3-endpoint-url", gate.url.replace("https", "http")], "needs https"),
         ([*url, *gate.place, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
-        (["--audit-archive-url", "s3://bucket", *gate.place, "--s3-web-identity-token-file", tmp_path / "token"], "give s3-role-arn"),
+        (
+            ["--audit-archive-url", "s3://bucket", *gate.place, "--s3-web-identity-token-file", tmp_path / "token"],
+            "give s3-role-arn",
+        ),
         ([*url, *gate.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
-        ([*url, "--s3-endpoint-url", "https://127.0.0.1:9", *gate.flags[2:], "--s3-addressing-style", "virtual"], "needs a DNS name"),
+        (
+            [*url, "--s3-endpoint-url", "https://127.0.0.1:9", *gate.flags[2:], "--s3-addressing-style", "virtual"],
+            "needs a DNS name",
+        ),
         ([*url, *gate.flags, "--s3-server-side-encryption", "aes256"], "not one of AES256, aws:kms and aws:kms:dsse"),
         ([*url, *gate.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
         ([*url, *gate.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY], "does not go with"),
-        *(([*url, "--s3-endpoint-url", gate.url + path], "is not an address like") for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")),
+        *(
+            ([*url, "--s3-endpoint-url", gate.url + path], "is not an address like")
+            for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")
+        ),
     ]:
         assert reason in refusal(conclave("check", "--data-dir", tmp_path, *options)), options
 
@@ -474,7 +583,9 @@ def test_check_rejects_invalid_s3_settings(gate: S3Proxy, tmp_path: Path) -> Non
 
 
 def archived_records(store: Store, bucket: str) -> list[dict]:
-    return [json.loads(line) for key in store.keys(bucket) for line in gzip.decompress(store.read(bucket, key)).splitlines()]
+    return [
+        json.loads(line) for key in store.keys(bucket) for line in gzip.decompress(store.read(bucket, key)).splitlines()
+    ]
 
 
 def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
@@ -495,14 +606,18 @@ def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
     node.stop()
 
     events = archived_records(store, bucket)
-    assert events[:len(exported)] == exported and events[-1]["eventName"] == "StopLogging"
+    assert events[: len(exported)] == exported and events[-1]["eventName"] == "StopLogging"
     assert [event["conclave"]["record"] for event in events] == list(range(1, len(events) + 1))
-    assert store.keys(bucket)[0].startswith(f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-")
+    assert store.keys(bucket)[0].startswith(
+        f"trail/{node.region}/{events[0]['eventTime'][:10].replace('-', '/')}/node-1-0000000000000001-"
+    )
     assert MARKER not in json.dumps(events)
 
 
 @LONG
-def test_write_once_archive_continues_after_a_lost_response(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
+def test_write_once_archive_continues_after_a_lost_response(
+    make_node: Callable[..., Node], store: Store, gate: S3Proxy
+) -> None:
     bucket = store.new_bucket()
     stored = set()
 
@@ -526,7 +641,9 @@ def test_write_once_archive_continues_after_a_lost_response(make_node: Callable[
 
 
 @LONG
-def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
+def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(
+    make_node: Callable[..., Node], store: Store, gate: S3Proxy
+) -> None:
     node = make_node(options=WATCHED).start()
     bucket = "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
@@ -557,7 +674,14 @@ def seaweed(tmp_path: Path) -> Iterator[SeaweedFS]:
 
 def direct_flags(seaweed: SeaweedFS) -> list[str]:
     """Returns the flags that connect to SeaweedFS directly, without the fault-injecting proxy."""
-    return ["--s3-endpoint-url", seaweed.url, "--s3-ca-file", str(seaweed.authority.file), "--s3-credentials-file", str(seaweed.credentials)]
+    return [
+        "--s3-endpoint-url",
+        seaweed.url,
+        "--s3-ca-file",
+        str(seaweed.authority.file),
+        "--s3-credentials-file",
+        str(seaweed.credentials),
+    ]
 
 
 @pytest.mark.real
@@ -566,7 +690,9 @@ def test_snapshot_list_follows_s3_pagination(seaweed: SeaweedFS) -> None:
     names = [f"conclave-ffffffff-1-20200101T00{number // 60:02}{number % 60:02}Z.snapshot" for number in range(1_010)]
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda name: seaweed.client.put_object(Bucket=bucket, Key=name), names))
-    assert [entry["file"] for entry in snapshot("list", f"s3://{bucket}", *direct_flags(seaweed))["snapshots"]] == names[::-1]
+    assert [
+        entry["file"] for entry in snapshot("list", f"s3://{bucket}", *direct_flags(seaweed))["snapshots"]
+    ] == names[::-1]
 
 
 @pytest.mark.real
@@ -602,9 +728,16 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
     """Set CONCLAVE_LONG_SECRETS to use a different number of secrets."""
     count = int(os.environ.get("CONCLAVE_LONG_SECRETS", 1_000_000))
     bucket = seaweed.new_bucket()
-    node = make_node(log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)])
+    node = make_node(
+        log_level="info", options=["--audit", "false", "--snapshot-url", f"s3://{bucket}", *direct_flags(seaweed)]
+    )
     node.start()
-    call_many(node, "CreateSecret", count, lambda n: {"Name": f"many/{n:07}", "ClientRequestToken": new_token(), "SecretString": f"{n:0256}"})
+    call_many(
+        node,
+        "CreateSecret",
+        count,
+        lambda n: {"Name": f"many/{n:07}", "ClientRequestToken": new_token(), "SecretString": f"{n:0256}"},
+    )
     node.stop()
     before = node.start().memory()
     schedule(node, "--every", "1d")
@@ -626,6 +759,9 @@ def test_a_million_secrets_stream_in_bounded_memory(make_node: Callable[..., Nod
     seconds = time.monotonic() - began
     drilling = growth_until("restored the newest snapshot as a test")
     [saved] = snapshot("list", "--data-dir", node.data)["snapshots"]
-    print(f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB more to save, {drilling >> 20} MiB to drill")
+    print(
+        f"{count} secrets, {saved['bytes'] >> 20} MiB in {seconds:.0f} s: {saving >> 20} MiB "
+        f"more to save, {drilling >> 20} MiB to drill"
+    )
     # The bound is far above the size of one part, because the allocator keeps freed parts for each thread.
     assert max(saving, drilling) < 192 << 20 < saved["bytes"]

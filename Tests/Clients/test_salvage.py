@@ -1,6 +1,7 @@
 """`snapshot restore --salvage` recovers the readable data from the only copy, and never grants access that a lost row
 denied.
 """
+
 from __future__ import annotations
 
 import json
@@ -33,7 +34,10 @@ def original(tmp_path_factory):
         guarded = fill(node.start())
         node.client().create_secret(Name="under-a-key", SecretString="keyed", KmsKeyId=make_key(node))
         rotate(node)
-        assert conclave("operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data).returncode == 0
+        assert (
+            conclave("operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data).returncode
+            == 0
+        )
     finally:
         node.end()
     return node, guarded
@@ -59,7 +63,18 @@ def salvage(tmp_path):
         node = Node(tmp_path / f"new-{len(made)}", options=["--seal-key-file", str(of.data / "seal.key")])
         made.append(node)
         node.secret_access_key = of.secret_access_key
-        done = conclave("operator", "snapshot", "restore", "--salvage", source, "--data-dir", node.data, *node.options, "--format", "json")
+        done = conclave(
+            "operator",
+            "snapshot",
+            "restore",
+            "--salvage",
+            source,
+            "--data-dir",
+            node.data,
+            *node.options,
+            "--format",
+            "json",
+        )
         assert done.returncode == 0, done.stderr
         return node, {loss["subject"]: loss["text"] for loss in json.loads(done.stdout)["lost"]}
 
@@ -74,17 +89,25 @@ def losses_about(losses, part):
 
 def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original, copy, salvage):
     copy.start()
-    assert "stop it first" in refusal(conclave("operator", "snapshot", "restore", "--salvage", copy.data, "--data-dir", copy.directory / "new"))
+    assert "stop it first" in refusal(
+        conclave("operator", "snapshot", "restore", "--salvage", copy.data, "--data-dir", copy.directory / "new")
+    )
     copy.client().create_secret(Name="latest", SecretString="only in the log")
     copy.kill()
     shutil.copy(original[0].data / "state" / "data.mdb", copy.data / "state" / "data.mdb")
     hide_resource_policy(copy)
-    assert "add --salvage" in refusal(conclave("operator", "snapshot", "restore", copy.data, "--data-dir", copy.directory / "new"))
+    assert "add --salvage" in refusal(
+        conclave("operator", "snapshot", "restore", copy.data, "--data-dir", copy.directory / "new")
+    )
     node, losses = salvage(copy.data, copy)
     guarded = original[1]
     assert losses == {}
     guarded.check(node.start())
-    assert [guarded.answer(node, guarded.root, name) for name in ("latest", "under-a-key", "rotated")] == ["only in the log", "keyed", "after"]
+    assert [guarded.answer(node, guarded.root, name) for name in ("latest", "under-a-key", "rotated")] == [
+        "only in the log",
+        "keyed",
+        "after",
+    ]
     assert conclave("cluster", "verify", "--data-dir", node.data).returncode == 0
 
 
@@ -92,26 +115,42 @@ def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(origi
     guarded = original[1]
     file = StateFile(copy.data)
     for table, part in [
-        ("policies", b""), ("identities", b"outsiders"), ("identities", b"no-values"), ("identities", b"only-lists"), ("secrets", b"other/07"),
-        ("values", (12).to_bytes(8, "big")), ("parameterVersions", b""), ("keyMaterial", b""),
+        ("policies", b""),
+        ("identities", b"outsiders"),
+        ("identities", b"no-values"),
+        ("identities", b"only-lists"),
+        ("secrets", b"other/07"),
+        ("values", (12).to_bytes(8, "big")),
+        ("parameterVersions", b""),
+        ("keyMaterial", b""),
     ]:
         file.corrupt_value(file.row(table, part))
     node, losses = salvage(copy.data, copy)
     node.start()
     assert "only the account's root" in losses_about(losses, "secret:guarded")[0]
-    assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.reader)] == [VALUE, "AccessDeniedException"]
+    assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.reader)] == [
+        VALUE,
+        "AccessDeniedException",
+    ]
     for user in ("by-group", "by-managed", "by-boundary"):
         assert "is disabled" in losses_about(losses, f"user/{user}")[0]
         assert guarded.answer(node, guarded.denied[user], "other/00") == "AccessDeniedException"
     assert guarded.answer(node, guarded.reader, "other/00") == "value 0"
-    assert losses_about(losses, "other/07") == ["is lost"] and losses_about(losses, "group outsiders") == ["is lost"] and losses_about(losses, ":key/")
+    assert (
+        losses_about(losses, "other/07") == ["is lost"]
+        and losses_about(losses, "group outsiders") == ["is lost"]
+        and losses_about(losses, ":key/")
+    )
     assert any("(AWSCURRENT) is lost" in text for text in losses_about(losses, "secret:other/"))
     assert "(AWSCURRENT) is lost" in losses_about(losses, "secret:under-a-key")[0]
     assert node.client().put_secret_value(SecretId="under-a-key", SecretString="again")
     assert len(node.client().list_secrets(MaxResults=100)["SecretList"]) == OTHERS + 2
     ssm = node.client(service="ssm")
     assert losses_about(losses, "/app/setting") == ["version 1 is lost"]
-    assert [version["Value"] for version in ssm.get_parameter_history(Name="/app/setting", WithDecryption=True)["Parameters"]] == ["two", "three"]
+    assert [
+        version["Value"]
+        for version in ssm.get_parameter_history(Name="/app/setting", WithDecryption=True)["Parameters"]
+    ] == ["two", "three"]
     assert outcome(ssm.get_parameter, Name="/app/setting:1") != "ok"
     # Root can restore the permissions, and no leftover damage blocks a key rotation.
     node.client().delete_resource_policy(SecretId="guarded")
@@ -123,13 +162,25 @@ def test_corrupt_snapshot_is_salvaged(original, salvage, tmp_path):
     node, guarded = original
     content = bytearray((node.directory / "snapshot").read_bytes())
     offset = content.index(b"conclave-snapshot\n") + 3_000
-    content[offset:offset + 4] = bytes(byte ^ 0xFF for byte in content[offset:offset + 4])
+    content[offset : offset + 4] = bytes(byte ^ 0xFF for byte in content[offset : offset + 4])
     (tmp_path / "altered").write_bytes(content)
-    done = conclave("operator", "snapshot", "restore", tmp_path / "altered", "--data-dir", tmp_path / "x", "--seal-key-file", node.data / "seal.key")
+    done = conclave(
+        "operator",
+        "snapshot",
+        "restore",
+        tmp_path / "altered",
+        "--data-dir",
+        tmp_path / "x",
+        "--seal-key-file",
+        node.data / "seal.key",
+    )
     assert "altered" in refusal(done)
     new, losses = salvage(tmp_path / "altered", node)
     assert len(losses) == 1 and losses_about(losses, "other/") == ["is lost"], losses
-    assert [guarded.answer(new.start(), guarded.denied["by-resource"]), guarded.answer(new, guarded.reader)] == ["AccessDeniedException", VALUE]
+    assert [guarded.answer(new.start(), guarded.denied["by-resource"]), guarded.answer(new, guarded.reader)] == [
+        "AccessDeniedException",
+        VALUE,
+    ]
 
 
 @LONG
@@ -142,12 +193,24 @@ def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_
     snapshot = old.start().directory / "snapshot"
     assert "does not decrypt" in refusal(conclave("operator", "snapshot", "save", snapshot, "--data-dir", old.data))
     Program(Path(old.binary)).save(old.data, snapshot)
-    done = conclave("operator", "snapshot", "restore", snapshot, "--data-dir", old.directory / "x", "--seal-key-file", old.data / "seal.key")
+    done = conclave(
+        "operator",
+        "snapshot",
+        "restore",
+        snapshot,
+        "--data-dir",
+        old.directory / "x",
+        "--seal-key-file",
+        old.data / "seal.key",
+    )
     assert 'of the table "policies" does not decrypt' in refusal(done) and "--salvage" in done.stderr
     node, losses = salvage(snapshot, old)
     assert losses_about(losses, "secret:guarded")
     node.start()
-    assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.denied["by-resource"])] == [VALUE, "AccessDeniedException"]
+    assert [guarded.answer(node, signer) for signer in (guarded.root, guarded.denied["by-resource"])] == [
+        VALUE,
+        "AccessDeniedException",
+    ]
 
 
 @LONG
@@ -180,10 +243,16 @@ def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, s
         node.end()
 
 
-@pytest.mark.parametrize("release", [pytest.param(file, marks=LONG) for file in sorted(FIXTURES.glob("*.tar.xz"))], ids=lambda file: file.name)
+@pytest.mark.parametrize(
+    "release",
+    [pytest.param(file, marks=LONG) for file in sorted(FIXTURES.glob("*.tar.xz"))],
+    ids=lambda file: file.name,
+)
 def test_salvaging_an_intact_directory_of_any_release_loses_nothing(release, salvage, tmp_path):
     recorded = unpack(release, tmp_path)
     old = Node(tmp_path)
     old.secret_access_key = (tmp_path / "access-key").read_text()
     node, losses = salvage(old.data, old)
-    assert losses == {} and without_deleted_secrets(all_secrets(node.start().client())) == without_deleted_secrets(recorded["contents"])
+    assert losses == {} and without_deleted_secrets(all_secrets(node.start().client())) == without_deleted_secrets(
+        recorded["contents"]
+    )

@@ -1,4 +1,5 @@
 """Multiple seals: opening nodes and snapshots, failures to open them, and `operator close`."""
+
 from __future__ import annotations
 
 import json
@@ -86,15 +87,31 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
 
     assert "has 1 of the 2 shares" in stdout_of(operator(single_node, "open", shares=shares[2:]))
     wrong = shares[0][:-1] + ("A" if shares[0][-1] != "A" else "B")
-    for share, reason in ((shares[2], "entered already"), (old[0], "another set"), (wrong, "wrong character"), (shares[0][:-1], "this has 55")):
+    for share, reason in (
+        (shares[2], "entered already"),
+        (old[0], "another set"),
+        (wrong, "wrong character"),
+        (shares[0][:-1], "this has 55"),
+    ):
         assert reason in refusal(operator(single_node, "open", shares=[share]))
     sloppy = "# of the safe\r\n\r\n Share 1: " + shares[0].lower().replace("-", " ").replace("0", "O") + " \r\n"
-    stdout_of(operator(single_node, "open", "--share-file", write_private_file(tmp_path / "share.txt", sloppy.encode("utf-16"))))
+    stdout_of(
+        operator(
+            single_node, "open", "--share-file", write_private_file(tmp_path / "share.txt", sloppy.encode("utf-16"))
+        )
+    )
     assert serves_secret(single_node)
 
     assert "3 1" in json.dumps(awaited(single_node, "NodeOpened"))
     trail = records(single_node)
-    assert [bool(record.get("errorMessage")) for record in trail if record["eventName"] == "EnterShare"] == [False, True, True, True, True, False]
+    assert [bool(record.get("errorMessage")) for record in trail if record["eventName"] == "EnterShare"] == [
+        False,
+        True,
+        True,
+        True,
+        True,
+        False,
+    ]
     assert {"AddSeal", "RemoveSeal"} <= {record["eventName"] for record in trail}
     stdout_of(run("audit", "verify", "--data-dir", single_node.data))
     written = json.dumps(trail).encode() + single_node.log.read_bytes() + (single_node.data / "keyring").read_bytes()
@@ -105,7 +122,9 @@ def test_share_prompt_hides_input_and_tolerates_a_typo(single_node):
     shares = add_shares(single_node)
     controller, device = pty.openpty()
     command = [executable(), "operator", "seal", "test", "--shares", "--data-dir", single_node.data]
-    with subprocess.Popen(command, stdin=device, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        command, stdin=device, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
         wait_for(lambda: not termios.tcgetattr(device)[3] & termios.ECHO, 30, "the question")
         os.write(controller, "\n".join([shares[0], "slip", shares[1], shares[2], ""]).encode())
         output = process.communicate(timeout=30)[0]
@@ -119,8 +138,11 @@ def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     environment = {"CREDENTIALS_DIRECTORY": str(tmp_path)}
     node = store_secret(make_node().start(environment=environment))
     for arguments, reason in (
-        (["remove", "file"], "last seal"), (["remove", "other"], "there are: file"), (["add", "credential", "root"], "LoadCredentialEncrypted"),
-        (["add", "file", tmp_path / "spare"], "--name"), (["add", "tpm", "--name", "a b"], "letters"),
+        (["remove", "file"], "last seal"),
+        (["remove", "other"], "there are: file"),
+        (["add", "credential", "root"], "LoadCredentialEncrypted"),
+        (["add", "file", tmp_path / "spare"], "--name"),
+        (["add", "tpm", "--name", "a b"], "letters"),
         (["add", "shares", "--count", 2], "--threshold"),
     ):
         assert reason in refusal(operator(node, "seal", *arguments))
@@ -143,14 +165,18 @@ def test_file_and_credential_seals_are_interchangeable(make_node, tmp_path):
     assert node.start(wait=False, environment=environment).process.wait(30) == 1 and "seal 'spare'" in node.log_tail()
 
 
-@pytest.mark.skipif(not shutil.which("swtpm"), reason="swtpm is missing: apt-get install swtpm tpm2-openssl libtss2-tcti-swtpm0")
+@pytest.mark.skipif(
+    not shutil.which("swtpm"), reason="swtpm is missing: apt-get install swtpm tpm2-openssl libtss2-tcti-swtpm0"
+)
 def test_only_the_original_tpm_opens_a_node(make_node, tmp_path):
     tpm = TPM()
     node = store_secret(make_node(options=WATCHED).start(environment=tpm.environment))
     assert "no TPM can be reached" in refusal(operator(node, "seal", "add", "tpm"))
     with tpm.running(tmp_path / "own"):
         stdout_of(operator(node, "seal", "add", "tpm"))
-        wait_for(lambda: metrics(node).get('conclave_seal_usable{seal="tpm"}') == 1, 30, "the node's own trial", every=0.2)
+        wait_for(
+            lambda: metrics(node).get('conclave_seal_usable{seal="tpm"}') == 1, 30, "the node's own trial", every=0.2
+        )
         stdout_of(operator(node, "seal", "remove", "file"))
     with tpm.running(tmp_path / "other"):
         restart_sealed(node, environment=tpm.environment)
@@ -160,10 +186,25 @@ def test_only_the_original_tpm_opens_a_node(make_node, tmp_path):
 
 
 def add_kms(node: Node, kms: Node, key: str) -> subprocess.CompletedProcess:
-    profile = f"[default]\r\naws_access_key_id = {kms.access_key_id}\r\naws_secret_access_key = {kms.secret_access_key}\r\n"
+    profile = (
+        f"[default]\r\naws_access_key_id = {kms.access_key_id}\r\naws_secret_access_key = {kms.secret_access_key}\r\n"
+    )
     return operator(
-        node, "seal", "add", "kms", "--endpoint-url", kms.endpoint, "--region", kms.region, "--key-id", key, "--ca-bundle", kms.ca_file,
-        "--credentials-file", write_private_file(kms.directory / "credentials", profile.encode("utf-8-sig")))
+        node,
+        "seal",
+        "add",
+        "kms",
+        "--endpoint-url",
+        kms.endpoint,
+        "--region",
+        kms.region,
+        "--key-id",
+        key,
+        "--ca-bundle",
+        kms.ca_file,
+        "--credentials-file",
+        write_private_file(kms.directory / "credentials", profile.encode("utf-8-sig")),
+    )
 
 
 @pytest.fixture
@@ -247,14 +288,18 @@ def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     stdout_of(operator(node, "snapshot", "save", file))
     assert awaited(node, "LendRootKey")
     stdout_of(operator(node, "snapshot", "schedule", "--every", "1h"))
-    scheduled = json.loads(wait_for(lambda: operator(node, "snapshot", "drill", "--format", "json").stdout, 60, "a proof", every=0.3))["file"]
+    scheduled = json.loads(
+        wait_for(lambda: operator(node, "snapshot", "drill", "--format", "json").stdout, 60, "a proof", every=0.3)
+    )["file"]
     stdout_of(operator(node, "snapshot", "restore-secret", "kept", "--from", file, "--as", "again"))
     assert serves_secret(node, "again")
     node.kill()
 
     assert "--shares" in refusal(run("cluster", "recover", "--data-dir", node.data))
     stdout_of(run("cluster", "recover", "--data-dir", node.data, shares=shares))
-    assert "its seals: shares" in refusal(run("operator", "snapshot", "inspect", file, "--seal-key-file", node.data / "seal.key"))
+    assert "its seals: shares" in refusal(
+        run("operator", "snapshot", "inspect", file, "--seal-key-file", node.data / "seal.key")
+    )
     assert "too few shares" in refusal(run("operator", "snapshot", "inspect", file, shares=shares[:1]))
     shutil.rmtree(node.data)
     assert "1 secret" in stdout_of(run("operator", "snapshot", "inspect", scheduled, shares=shares[1:]))
@@ -276,9 +321,13 @@ def test_shares_reach_nodes_that_were_down_or_join_later(three_nodes, tmp_path):
         wait_for(lambda node=node: seals(node) == {"file", "shares"}, 30, "the shares", every=0.2)
     stdout_of(operator(leader, "snapshot", "save", tmp_path / "snapshot"))
     restored = Node(tmp_path / "restored")
-    stdout_of(operator(restored, "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", down.data / "seal.key"))
+    stdout_of(
+        operator(restored, "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", down.data / "seal.key")
+    )
     assert seals(restored) == {"file", "shares"}
-    assert "does not open" in refusal(run("cluster", "recover", "--data-dir", restored.data, "--seal-key-file", leader.data / "seal.key"))
+    assert "does not open" in refusal(
+        run("cluster", "recover", "--data-dir", restored.data, "--seal-key-file", leader.data / "seal.key")
+    )
 
     stdout_of(operator(down, "seal", "remove", "file", shares=shares))
     assert f"last seal of node {three_nodes.number(down)}" in refusal(operator(leader, "seal", "remove", "shares"))
@@ -291,12 +340,21 @@ def test_shares_reach_nodes_that_were_down_or_join_later(three_nodes, tmp_path):
     status = ("cluster", "status", "--data-dir", leader.data)
 
     def row() -> tuple:
-        (found,) = (row for row in json.loads(run(*status, "--format", "json").stdout)["nodes"] if row["id"] == three_nodes.number(down))
+        (found,) = (
+            row
+            for row in json.loads(run(*status, "--format", "json").stdout)["nodes"]
+            if row["id"] == three_nodes.number(down)
+        )
         return found["role"], found.get("sealed")
 
     wait_for(lambda: row() == ("unreachable", True), 30, "it to count as down, and sealed", every=0.3)
     done = run(*status)
-    assert done.returncode == 1 and " sealed " in done.stdout and "conclave operator open" in done.stdout and "does not answer" not in done.stdout
+    assert (
+        done.returncode == 1
+        and " sealed " in done.stdout
+        and "conclave operator open" in done.stdout
+        and "does not answer" not in done.stdout
+    )
     down.kill()
     wait_for(lambda: row() == ("unreachable", None), 30, "it to count as dead", every=0.3)
     wait_until(down.start(wait=False, same_port=True), "sealed")

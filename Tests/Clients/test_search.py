@@ -1,4 +1,5 @@
 """SearchSecrets, and the recorded author of each secret version."""
+
 from __future__ import annotations
 
 import base64
@@ -23,8 +24,16 @@ pytestmark = pytest.mark.about("secretsmanager")
 
 DESCRIBE = "secretsmanager:DescribeSecret"
 NAMES = [
-    "dev/stripe", "prod/billing/stripe", "prod/payments-old/key", "prod/payments/Stripe-key", "prod/payments/db", "prod/payments/eu/a",
-    "prod/payments/eu/b", "prod/web/stripe", "top"]
+    "dev/stripe",
+    "prod/billing/stripe",
+    "prod/payments-old/key",
+    "prod/payments/Stripe-key",
+    "prod/payments/db",
+    "prod/payments/eu/a",
+    "prod/payments/eu/b",
+    "prod/web/stripe",
+    "top",
+]
 
 
 class SampleAccount:
@@ -50,11 +59,16 @@ class SampleAccount:
     def somebody(self, *statements: dict) -> Identity:
         who = user(self.node, of=self.root)
         if statements:
-            self.iam.put_user_policy(UserName=who.arn.rpartition("/")[2], PolicyName="own", PolicyDocument=policy(*statements))
+            self.iam.put_user_policy(
+                UserName=who.arn.rpartition("/")[2], PolicyName="own", PolicyDocument=policy(*statements)
+            )
         return who
 
     def command(self, who: Identity, *arguments: str) -> Any:
-        key = {"AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"]}
+        key = {
+            "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"],
+            "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"],
+        }
         return conclave(*arguments, **{**self.node.client_environment(), **key})
 
 
@@ -67,7 +81,9 @@ def account(node: Node) -> SampleAccount:
 def folder_reader(account: SampleAccount) -> Identity:
     """A user who may read one folder, but may not list secrets."""
     who = account.somebody()
-    done = account.command(account.root, "access", "grant", "--read", "prod/payments/*", "--user", who.arn.rpartition("/")[2])
+    done = account.command(
+        account.root, "access", "grant", "--read", "prod/payments/*", "--user", who.arn.rpartition("/")[2]
+    )
     assert done.returncode == 0, done.stderr
     return who
 
@@ -82,12 +98,16 @@ def test_search_matches_substrings_case_insensitively(account: SampleAccount) ->
     assert account.names(account.root, Text="stripe", Prefix="prod/w") == ["prod/web/stripe"]
     assert account.names(account.root, Prefix="PROD/") == account.names(account.root, Text="ü*") == []
     assert account.search(account.root, Text="top")["SecretList"] == [
-        signed(account.node, account.root.credentials, "secretsmanager", "ListSecrets", {}).json["SecretList"][-1]]
+        signed(account.node, account.root.credentials, "secretsmanager", "ListSecrets", {}).json["SecretList"][-1]
+    ]
 
 
 def test_names_filter_matches_exact_names(account: SampleAccount, folder_reader: Identity) -> None:
     names = ["top", "prod/payments/db", "prod/payments/eu", "DEV/stripe"]
-    assert (account.names(account.root, Names=names), account.names(folder_reader, Names=names)) == (["prod/payments/db", "top"], ["prod/payments/db"])
+    assert (account.names(account.root, Names=names), account.names(folder_reader, Names=names)) == (
+        ["prod/payments/db", "top"],
+        ["prod/payments/db"],
+    )
     token = account.search(account.root, Names=names, MaxResults=1)["NextToken"]
     assert account.names(account.root, Names=names, NextToken=token) == ["top"]
     assert account.ask(account.root, NextToken=token).json["__type"] == "InvalidNextTokenException"
@@ -96,21 +116,39 @@ def test_names_filter_matches_exact_names(account: SampleAccount, folder_reader:
 def test_search_lists_folders_with_their_counts(account: SampleAccount, folder_reader: Identity) -> None:
     assert account.search(account.root, Folders=True)["Folders"] == [{"Name": "dev/"}, {"Name": "prod/"}]
     assert account.names(account.root, Folders=True) == ["top"]
-    assert account.search(account.root, Folders=True, Counts=True, Text="stripe")["Folders"][1] == {"Name": "prod/", "SecretCount": 3}
+    assert account.search(account.root, Folders=True, Counts=True, Text="stripe")["Folders"][1] == {
+        "Name": "prod/",
+        "SecretCount": 3,
+    }
     token = account.search(account.root, Folders=True, MaxResults=1)["NextToken"]
-    assert account.search(account.root, Folders=True, Counts=True, NextToken=token)["Folders"] == [{"Name": "prod/", "SecretCount": 7}]
-    assert account.search(folder_reader, Folders=True, Counts=True) == {"SecretList": [], "Folders": [{"Name": "prod/", "SecretCount": 4}]}
+    assert account.search(account.root, Folders=True, Counts=True, NextToken=token)["Folders"] == [
+        {"Name": "prod/", "SecretCount": 7}
+    ]
+    assert account.search(folder_reader, Folders=True, Counts=True) == {
+        "SecretList": [],
+        "Folders": [{"Name": "prod/", "SecretCount": 4}],
+    }
 
 
 def test_folder_grant_allows_search_and_reveals_no_other_names(account: SampleAccount, folder_reader: Identity) -> None:
-    assert account.search(folder_reader, Prefix="prod/web/") == account.search(folder_reader, Prefix="none/") == account.search(account.somebody()) == {"SecretList": []}
+    assert (
+        account.search(folder_reader, Prefix="prod/web/")
+        == account.search(folder_reader, Prefix="none/")
+        == account.search(account.somebody())
+        == {"SecretList": []}
+    )
     pages = [account.search(folder_reader, MaxResults=1)]
     while "NextToken" in pages[-1]:
         pages.append(account.search(folder_reader, MaxResults=1, NextToken=pages[-1]["NextToken"]))
-    assert [[secret["Name"] for secret in page["SecretList"]] for page in pages] == [[name] for name in NAMES if name.startswith("prod/payments/")]
+    assert [[secret["Name"] for secret in page["SecretList"]] for page in pages] == [
+        [name] for name in NAMES if name.startswith("prod/payments/")
+    ]
     # A token holds only the last name of its page, between the header and the authenticator, so it leaks no hidden
     # name.
-    assert all(base64.b64decode(page["NextToken"])[9:-32] == page["SecretList"][0]["Name"].encode() + b"\0" for page in pages[:-1])
+    assert all(
+        base64.b64decode(page["NextToken"])[9:-32] == page["SecretList"][0]["Name"].encode() + b"\0"
+        for page in pages[:-1]
+    )
     assert "NextToken" not in account.search(folder_reader, Text="stripe", MaxResults=1)
     for who, more in (account.root, {}), (folder_reader, {"Text": "e"}):
         assert account.ask(who, NextToken=pages[0]["NextToken"], **more).json["__type"] == "InvalidNextTokenException"
@@ -134,7 +172,10 @@ def test_the_search_agrees_with_describe_secret(account: SampleAccount) -> None:
     sm.put_resource_policy(SecretId="dev/stripe", ResourcePolicy=policy({**allow(Principal="*"), "Effect": "Deny"}))
     try:
         for who in callers:
-            answers = {name: signed(account.node, who.credentials, "secretsmanager", "DescribeSecret", {"SecretId": name}) for name in NAMES}
+            answers = {
+                name: signed(account.node, who.credentials, "secretsmanager", "DescribeSecret", {"SecretId": name})
+                for name in NAMES
+            }
             described = [name for name in NAMES if answers[name].status == 200]
             assert account.names(who) == described and 0 < len(described) < len(NAMES)
     finally:
@@ -149,18 +190,26 @@ def test_only_an_explicit_deny_blocks_the_search(account: SampleAccount, folder_
     assert refusal["__type"] == "AccessDeniedException" and action in refusal["Message"]
     for who, decision in (denied, "explicit_deny"), (folder_reader, "allowed"):
         query = {"principal": who.arn, "action": "conclave:SearchSecrets", "resource": "*"}
-        assert signed(account.node, account.root.credentials, "conclave", "ExplainAccess", query).json["decision"] == decision
+        assert (
+            signed(account.node, account.root.credentials, "conclave", "ExplainAccess", query).json["decision"]
+            == decision
+        )
 
 
 def test_results_show_expiry_rotation_and_deletion_state(node: Node, sm: Any, secret: dict) -> None:
     sm.tag_resource(SecretId=secret["ARN"], Tags=[{"Key": "conclave:expires", "Value": "2100-01-01"}])
-    sm.rotate_secret(SecretId=secret["ARN"], RotationLambdaARN=register(node), RotationRules={"AutomaticallyAfterDays": 30})
+    sm.rotate_secret(
+        SecretId=secret["ARN"], RotationLambdaARN=register(node), RotationRules={"AutomaticallyAfterDays": 30}
+    )
     (found,) = call(node, "SearchSecrets", Prefix=secret["Name"])["SecretList"]
     assert (found["ConclaveExpiryDate"], found["RotationState"]) == (4_102_444_800, "waiting")
     sm.cancel_rotate_secret(SecretId=secret["ARN"])
     sm.delete_secret(SecretId=secret["ARN"])
     assert call(node, "SearchSecrets", Prefix=secret["Name"])["SecretList"] == []
-    assert "DeletedDate" in call(node, "SearchSecrets", Prefix=secret["Name"], IncludePlannedDeletion=True)["SecretList"][0]
+    assert (
+        "DeletedDate"
+        in call(node, "SearchSecrets", Prefix=secret["Name"], IncludePlannedDeletion=True)["SecretList"][0]
+    )
 
 
 def test_rotation_is_still_shown_as_failing_during_its_retry(node: Node, sm: Any, secret: dict) -> None:
@@ -179,9 +228,17 @@ def test_rotation_is_still_shown_as_failing_during_its_retry(node: Node, sm: Any
     assert found()["RotationState"] == "idle" and "RotationFailingSince" not in found()
 
 
-@pytest.mark.parametrize("members, code", [
-    ({"Text": "x" * 513}, "ValidationException"), ({"MaxResults": 0}, "ValidationException"), ({"Counts": True}, "InvalidParameterException"),
-    ({"NextToken": "AAAA"}, "InvalidNextTokenException"), ({"Names": []}, "ValidationException"), ({"Names": ["x"] * 101}, "ValidationException")])
+@pytest.mark.parametrize(
+    "members, code",
+    [
+        ({"Text": "x" * 513}, "ValidationException"),
+        ({"MaxResults": 0}, "ValidationException"),
+        ({"Counts": True}, "InvalidParameterException"),
+        ({"NextToken": "AAAA"}, "InvalidNextTokenException"),
+        ({"Names": []}, "ValidationException"),
+        ({"Names": ["x"] * 101}, "ValidationException"),
+    ],
+)
 def test_invalid_search_requests_are_rejected(node: Node, members: dict, code: str) -> None:
     assert ask(node, "SearchSecrets", **members).json["__type"] == code
 
@@ -193,7 +250,9 @@ def test_search_is_audited_without_its_text(own_node: Node) -> None:
     assert "stripe" not in record and "found" in record
 
 
-def test_a_mistyped_name_gets_only_suggestions_that_the_caller_may_see(account: SampleAccount, folder_reader: Identity) -> None:
+def test_a_mistyped_name_gets_only_suggestions_that_the_caller_may_see(
+    account: SampleAccount, folder_reader: Identity
+) -> None:
     for typed in "prod/payments/bd", "prod/paymnets/db", "db":
         assert "Did you mean 'prod/payments/db'?" in account.command(folder_reader, "secret", "get", typed).stderr
     assert "Did you mean 'prod/web/stripe'?" in account.command(account.root, "secret", "get", "prod/web/strpe").stderr
@@ -225,9 +284,15 @@ def test_authors_are_replicated_to_another_region(tmp_path: Any) -> None:
     regions = Regions(tmp_path)
     try:
         writer = user(regions.home, "secretsmanager:*")
-        regions.home.client().create_secret(Name="db", SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}])
+        regions.home.client().create_secret(
+            Name="db", SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}]
+        )
         version = writer.sm.put_secret_value(SecretId="db", SecretString=new_value())["VersionId"]
-        wait_for(lambda: regions.away.call("GetSecretValue", {"SecretId": "db", "VersionId": version}).status == 200, 30, "the replica")
+        wait_for(
+            lambda: regions.away.call("GetSecretValue", {"SecretId": "db", "VersionId": version}).status == 200,
+            30,
+            "the replica",
+        )
         assert sorted(map(str, authors(regions.away, "db"))) == [f"arn:aws:iam::{ACCOUNT}:root", writer.arn]
     finally:
         regions.end()
@@ -239,10 +304,14 @@ def test_older_region_gets_no_authors_and_search_falls_back_to_list_secrets(tmp_
     regions = Regions(tmp_path, away_binary=previous("--0.8"))
     try:
         for name in "prod/Stripe", "prod/db", "dev/stripe":
-            regions.home.client().create_secret(Name=name, SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}])
+            regions.home.client().create_secret(
+                Name=name, SecretString=new_value(), AddReplicaRegions=[{"Region": regions.away.region}]
+            )
         wait_for(lambda: len(regions.away.client().list_secrets()["SecretList"]) == 3, 30, "the replicas")
         assert authors(regions.away, "prod/db") == [None]
         done = conclave("secret", "list", "tripe", "--prefix", "prod/", **regions.away.client_environment())
-        assert [name in done.stdout for name in ("prod/Stripe", "prod/db", "dev/stripe")] == [True, False, False], done.stderr
+        assert [name in done.stdout for name in ("prod/Stripe", "prod/db", "dev/stripe")] == [True, False, False], (
+            done.stderr
+        )
     finally:
         regions.end()

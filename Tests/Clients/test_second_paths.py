@@ -1,4 +1,5 @@
 """Policies on a tag, secret, user or function session cannot be bypassed by referring to it in another form."""
+
 from __future__ import annotations
 
 import json
@@ -33,7 +34,9 @@ def allow(action: str, **more: Any) -> dict:
 
 def user_with_policy(node: Node, *statements: dict) -> Identity:
     somebody = user(node)
-    node.client(service="iam").put_user_policy(UserName=somebody.arn.split("/")[-1], PolicyName="own", PolicyDocument=policy(*statements))
+    node.client(service="iam").put_user_policy(
+        UserName=somebody.arn.split("/")[-1], PolicyName="own", PolicyDocument=policy(*statements)
+    )
     return somebody
 
 
@@ -57,9 +60,13 @@ def tagging_call(node: Node, who: Identity, operation: str) -> Any:
         arn = node.client().create_secret(Name=new_name(), Tags=tags(team="blue"))["ARN"]
         return lambda given: who.sm.tag_resource(SecretId=arn, Tags=given)
     if operation == "TagPolicy":
-        arn = node.client(service="iam").create_policy(PolicyName=new_name("p"), PolicyDocument=policy(EVERYTHING))["Policy"]["Arn"]
+        arn = node.client(service="iam").create_policy(PolicyName=new_name("p"), PolicyDocument=policy(EVERYTHING))[
+            "Policy"
+        ]["Arn"]
         return lambda given: as_somebody(node, who.credentials, "iam").tag_policy(PolicyArn=arn, Tags=given)
-    members = {} if operation == "CreateKey" else {"KeyId": node.client(service="kms").create_key()["KeyMetadata"]["Arn"]}
+    members = (
+        {} if operation == "CreateKey" else {"KeyId": node.client(service="kms").create_key()["KeyMetadata"]["Arn"]}
+    )
     call = who.kms.tag_resource if members else who.kms.create_key
     return lambda given: call(Tags=[{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in given], **members)
 
@@ -71,7 +78,8 @@ def tagging_call(node: Node, who: Identity, operation: str) -> Any:
         (EVERYTHING, deny("*", Condition={"StringEquals": {"aws:RequestTag/team": "red"}})),
         (allow("*", Condition={"StringEquals": {"aws:RequestTag/team": "green"}}),),
     ],
-    ids=["deny red", "allow green"])
+    ids=["deny red", "allow green"],
+)
 def test_every_case_variant_of_a_request_tag_must_be_allowed(node, operation, statements):
     call = tagging_call(node, user_with_policy(node, *statements), operation)
     for pairs in (tags(TEAM="green", team="red"), tags(team="red", TEAM="green")):
@@ -86,7 +94,8 @@ def test_every_case_variant_of_a_request_tag_must_be_allowed(node, operation, st
         ((allow("*", Condition={"StringNotEquals": {"aws:ResourceTag/env": "prod"}}),), "implicit_deny"),
         ((allow("*", Condition={"StringEquals": {"aws:ResourceTag/env": "dev"}}),), "allowed"),
     ],
-    ids=["deny prod", "allow all but prod", "allow dev"])
+    ids=["deny prod", "allow all but prod", "allow dev"],
+)
 def test_case_variant_of_a_resource_tag_does_not_hide_a_denied_value(node, sm, secret, name, statements, decision):
     who = user_with_policy(node, *statements)
     kms = node.client(service="kms")
@@ -118,7 +127,10 @@ def test_session_tags_reject_keys_that_differ_only_in_case(node):
 
 
 @pytest.mark.parametrize("ending", ["", "-*", "-??????"])
-@pytest.mark.parametrize(("effect", "element"), [("Allow", "Resource"), ("Allow", "NotResource"), ("Deny", "Resource"), ("Deny", "NotResource")])
+@pytest.mark.parametrize(
+    ("effect", "element"),
+    [("Allow", "Resource"), ("Allow", "NotResource"), ("Deny", "Resource"), ("Deny", "NotResource")],
+)
 def test_a_new_secret_is_matched_with_and_without_its_suffix(node, name, effect, element, ending):
     statement = {"Effect": effect, "Action": "secretsmanager:*", element: node.arn(name + ending)}
     who = user_with_policy(node, statement, *([EVERYTHING] if effect == "Deny" else []))
@@ -158,7 +170,9 @@ def principals(node: Node, function: str) -> list:
 
 
 def allow_get_function(node: Node, function: str, principal: str) -> None:
-    node.client(service="lambda").add_permission(FunctionName=function, StatementId=new_name("s"), Action="lambda:GetFunction", Principal=principal)
+    node.client(service="lambda").add_permission(
+        FunctionName=function, StatementId=new_name("s"), Action="lambda:GetFunction", Principal=principal
+    )
 
 
 def get_function_outcome(node: Node, credentials: dict, function: str) -> str:
@@ -171,12 +185,18 @@ def test_function_permission_does_not_pass_to_a_new_user_of_the_same_name(node):
     first = user(node)
     name = first.arn.split("/")[-1]
     allow_get_function(node, function, first.arn)
-    assert (get_function_outcome(node, first.credentials, function), principals(node, function)[1]) == ("ok", {"AWS": first.arn})
+    assert (get_function_outcome(node, first.credentials, function), principals(node, function)[1]) == (
+        "ok",
+        {"AWS": first.arn},
+    )
 
     iam.update_user(UserName=name, NewUserName=name + "x")
     iam.create_user(UserName=name)
     second = iam.create_access_key(UserName=name)["AccessKey"]
-    assert (get_function_outcome(node, first.credentials, function), get_function_outcome(node, second, function)) == ("ok", DENIED)
+    assert (get_function_outcome(node, first.credentials, function), get_function_outcome(node, second, function)) == (
+        "ok",
+        DENIED,
+    )
     assert principals(node, function)[1] == {"AWS": first.arn + "x"}
 
     unique = iam.get_user(UserName=name + "x")["User"]["UserId"]
@@ -197,7 +217,9 @@ def test_function_permission_does_not_pass_to_a_new_role_of_the_same_name(node):
     def new_role() -> tuple[str, dict]:
         trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": who.arn}})
         arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-        return arn, as_somebody(node, who.credentials, "sts").assume_role(RoleArn=arn, RoleSessionName="session")["Credentials"]
+        return arn, as_somebody(node, who.credentials, "sts").assume_role(RoleArn=arn, RoleSessionName="session")[
+            "Credentials"
+        ]
 
     arn, session = new_role()
     allow_get_function(node, function, arn)
@@ -206,7 +228,10 @@ def test_function_permission_does_not_pass_to_a_new_role_of_the_same_name(node):
     assert get_function_outcome(node, new_role()[1], function) == DENIED
 
 
-@pytest.mark.parametrize("principal", ["arn:aws:iam::123456789012:user/nobody", "arn:aws:iam::999999999999:role/nobody", "AIDAEXAMPLEEXAMPLE222"])
+@pytest.mark.parametrize(
+    "principal",
+    ["arn:aws:iam::123456789012:user/nobody", "arn:aws:iam::999999999999:role/nobody", "AIDAEXAMPLEEXAMPLE222"],
+)
 def test_add_permission_rejects_a_nonexistent_principal(node, principal):
     with refusal("InvalidParameterValueException", containing=["principal was invalid"]):
         allow_get_function(node, register(node), principal)
@@ -240,13 +265,24 @@ def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name
         turn = Turn(nodes[0], function)
         clients = [as_somebody(node, turn.invocation["Credentials"]) for node in nodes]
         # Wait until LastAccessedDate is stored, because only then are reads served from the cache.
-        wait_for(lambda: clients[0].get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name), 30, "the access")
+        wait_for(
+            lambda: (
+                clients[0].get_secret_value(SecretId=name) and "LastAccessedDate" in sm.describe_secret(SecretId=name)
+            ),
+            30,
+            "the access",
+        )
         assert {outcome(client.get_secret_value, SecretId=name) for client in clients * 3} == {"ok"}
         turn.work(new_value()).end()
         assert {outcome(client.get_secret_value, SecretId=name) for client in reversed(clients)} == {SESSION_ENDED}
         following = Turn(nodes[1], function)
-        assert {outcome(client.put_secret_value, SecretId=name, SecretString="late") for client in clients} == {SESSION_ENDED}
-        assert {outcome(as_somebody(node, following.invocation["Credentials"]).get_secret_value, SecretId=name) for node in nodes} == {"ok"}
+        assert {outcome(client.put_secret_value, SecretId=name, SecretString="late") for client in clients} == {
+            SESSION_ENDED
+        }
+        assert {
+            outcome(as_somebody(node, following.invocation["Credentials"]).get_secret_value, SecretId=name)
+            for node in nodes
+        } == {"ok"}
     finally:
         cluster.end()
 
@@ -261,15 +297,25 @@ def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
     function = register(node, Role=own, Timeout=300)
 
     def outcomes() -> set[tuple[str, str, str]]:
-        clients = [[as_somebody(node, session, service) for service in ("secretsmanager", "kms", "sts")] for session in sessions]
-        return {(outcome(sm.list_secrets), outcome(kms.list_keys), outcome(sts.get_caller_identity)) for sm, kms, sts in clients}
+        clients = [
+            [as_somebody(node, session, service) for service in ("secretsmanager", "kms", "sts")]
+            for session in sessions
+        ]
+        return {
+            (outcome(sm.list_secrets), outcome(kms.list_keys), outcome(sts.get_caller_identity))
+            for sm, kms, sts in clients
+        }
 
     with ThreadPoolExecutor(1) as pool:
         invoked = pool.submit(node.client(service="lambda").invoke, FunctionName=function, InvocationType=kind)
         turn = Turn(node, function)
         sessions = [turn.invocation["Credentials"]]
         for _ in range(2):
-            sessions.append(as_somebody(node, sessions[-1], "sts").assume_role(RoleArn=other["Arn"], RoleSessionName="chained")["Credentials"])
+            sessions.append(
+                as_somebody(node, sessions[-1], "sts").assume_role(RoleArn=other["Arn"], RoleSessionName="chained")[
+                    "Credentials"
+                ]
+            )
         assert outcomes() == {("ok", "ok", "ok")}
         turn.end()
         assert outcomes() == {(SESSION_ENDED, SESSION_ENDED, "InvalidClientTokenId")}
@@ -287,7 +333,9 @@ def test_error_masking_does_not_confirm_a_guess_of_a_denied_version(node, sm, se
     role = make_role(node)
     if is_denied:
         statement = deny(READ, Condition={"StringEquals": {"secretsmanager:VersionStage": "AWSPREVIOUS"}})
-        node.client(service="iam").put_role_policy(RoleName=role.split("/")[-1], PolicyName="deny", PolicyDocument=policy(statement))
+        node.client(service="iam").put_role_policy(
+            RoleName=role.split("/")[-1], PolicyName="deny", PolicyDocument=policy(statement)
+        )
     function = register(node, Role=role)
     guess = new_name("guess")
     for value in (guess, new_value()):
@@ -300,8 +348,20 @@ def test_error_masking_does_not_confirm_a_guess_of_a_denied_version(node, sm, se
 # ---------------------------------------------------------------- rotation control operations
 
 
-@pytest.mark.parametrize(("action", "denied"), [("TestRotation", "RotateSecret"), ("AbandonRotation", "CancelRotateSecret")])
+@pytest.mark.parametrize(
+    ("action", "denied"), [("TestRotation", "RotateSecret"), ("AbandonRotation", "CancelRotateSecret")]
+)
 def test_explain_reports_the_deny_that_blocks_a_rotation_control(node, secret, name, action, denied):
-    assert explain(node, user_with_policy(node, allow("conclave:*")), f"conclave:{action}", secret["ARN"])["decision"] == "allowed"
-    answer = explain(node, user_with_policy(node, allow("conclave:*"), deny(f"secretsmanager:{denied}")), f"conclave:{action}", secret["ARN"])
-    assert (answer["decision"], answer["action"]) == ("explicit_deny", f"conclave:{action}") and denied in answer["reason"]
+    assert (
+        explain(node, user_with_policy(node, allow("conclave:*")), f"conclave:{action}", secret["ARN"])["decision"]
+        == "allowed"
+    )
+    answer = explain(
+        node,
+        user_with_policy(node, allow("conclave:*"), deny(f"secretsmanager:{denied}")),
+        f"conclave:{action}",
+        secret["ARN"],
+    )
+    assert (answer["decision"], answer["action"]) == ("explicit_deny", f"conclave:{action}") and denied in answer[
+        "reason"
+    ]

@@ -1,4 +1,5 @@
 """`conclave secret get`, `set`, `edit`, `list`, `history`, `rollback`, `delete` and `restore`."""
+
 from __future__ import annotations
 
 import base64
@@ -33,10 +34,19 @@ class SecretCLI:
         return SecretCLI(self.environment | variables)
 
     def of(self, somebody):
-        return self.but(AWS_ACCESS_KEY_ID=somebody.credentials["AccessKeyId"], AWS_SECRET_ACCESS_KEY=somebody.credentials["SecretAccessKey"])
+        return self.but(
+            AWS_ACCESS_KEY_ID=somebody.credentials["AccessKeyId"],
+            AWS_SECRET_ACCESS_KEY=somebody.credentials["SecretAccessKey"],
+        )
 
     def attempt(self, *words, typed=b""):
-        done = subprocess.run([executable(), "secret", *map(str, words)], env=self.environment, input=typed, capture_output=True, timeout=60)
+        done = subprocess.run(
+            [executable(), "secret", *map(str, words)],
+            env=self.environment,
+            input=typed,
+            capture_output=True,
+            timeout=60,
+        )
         assert MARKER.encode() not in done.stderr, "a value is in an error"
         return done
 
@@ -68,7 +78,9 @@ class TerminalSession:
     def __init__(self, environment, words):
         self.keyboard, self.device = pty.openpty()
         streams = {"stdin": self.device, "stdout": self.device, "stderr": self.device}
-        self.process = subprocess.Popen([executable(), "secret", *words], env=environment, start_new_session=True, **streams)
+        self.process = subprocess.Popen(
+            [executable(), "secret", *words], env=environment, start_new_session=True, **streams
+        )
         self.seen = b""
 
     def screen(self):
@@ -102,7 +114,10 @@ def current_value(sm, name):
 
 
 def labels(sm, name):
-    return [version.get("VersionStages", []) for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]]
+    return [
+        version.get("VersionStages", [])
+        for version in sm.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]
+    ]
 
 
 # -- get and set
@@ -132,7 +147,11 @@ def test_json_member_can_be_read_but_not_set(cli, sm, name, value):
     assert cli("get", f"{name}#port") == b"5432"
     assert "no member 'user'" in cli.refusal("get", f"{name}#user")
     error = cli.refusal("set", f"{name}#port", typed=b"1", status=64)
-    assert "secret edit" in error and "\nUsage: conclave secret set " in error and "See 'conclave secret set --help'" in error
+    assert (
+        "secret edit" in error
+        and "\nUsage: conclave secret set " in error
+        and "See 'conclave secret set --help'" in error
+    )
     assert "See 'conclave secret --help'" in cli.refusal("gte", name, status=64)
     sm.put_secret_value(SecretId=name, SecretString=value)
     assert "not JSON" in cli.refusal("get", f"{name}#password")
@@ -150,7 +169,10 @@ def test_a_line_break_from_echo_is_stored_with_a_warning(cli, sm, name, value, t
     assert current_value(sm, name) == value + "\n"
     (tmp_path / "value").write_bytes(value.encode() + b"\r\n")
     warning = cli.attempt("set", name, "--file", tmp_path / "value").stderr.decode()
-    assert warning == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n" and current_value(sm, name) == value + "\r\n"
+    assert (
+        warning == f"The file '{tmp_path}/value' ends with a line break, which is stored too.\n"
+        and current_value(sm, name) == value + "\r\n"
+    )
 
 
 def test_rejected_set_creates_nothing(cli, sm, name, value, tmp_path):
@@ -181,7 +203,9 @@ def test_prompt_hides_the_value_and_accepts_a_long_line(cli, sm, name):
     assert current_value(sm, name) == value
 
 
-@pytest.mark.parametrize("keys, reason", [(b"half\x03", b"cancelled"), (b"one\rtwo\r", b"one line"), (b"a\x1b[Db\r", b"arrow")])
+@pytest.mark.parametrize(
+    "keys, reason", [(b"half\x03", b"cancelled"), (b"one\rtwo\r", b"one line"), (b"a\x1b[Db\r", b"arrow")]
+)
 def test_prompt_rejects_cancellation_multiple_lines_and_arrow_keys(cli, sm, secret, value, keys, reason):
     with cli.on_terminal("set", secret["Name"]) as session:
         session.answer(b"(hidden)", keys)
@@ -212,8 +236,12 @@ def test_fails_over_to_the_next_endpoint(node, cli, secret, value):
     assert cli("get", secret["Name"], "--endpoint-url", both).decode() == value
     assert cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=both)("get", secret["Name"]).decode() == value
     # CONCLAVE_ENDPOINTS is ignored if it does not include AWS_ENDPOINT_URL, or if --endpoint-url is given.
-    assert f"no answer from {down}" in cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=node.endpoint).refusal("get", secret["Name"])
-    assert f"no answer from {down}" in cli.but(CONCLAVE_ENDPOINTS=both).refusal("get", secret["Name"], "--endpoint-url", down)
+    assert f"no answer from {down}" in cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=node.endpoint).refusal(
+        "get", secret["Name"]
+    )
+    assert f"no answer from {down}" in cli.but(CONCLAVE_ENDPOINTS=both).refusal(
+        "get", secret["Name"], "--endpoint-url", down
+    )
 
 
 # -- edit
@@ -232,7 +260,10 @@ def is_edit_directory_removed(tmp_path):
 
 def test_edit_uses_a_private_file_in_memory(cli, sm, name, tmp_path):
     sm.create_secret(Name=name, SecretString='{"user": "old"}')
-    script = f'echo $(stat -f -c %T "$1") $(stat -c %a "$1" "${{1%/*}}") > {tmp_path}/facts; sed -i s/old/new/ "$1"; echo >> "$1"'
+    script = (
+        f'echo $(stat -f -c %T "$1") $(stat -c %a "$1" "${{1%/*}}") > '
+        f'{tmp_path}/facts; sed -i s/old/new/ "$1"; echo >> "$1"'
+    )
     outcome = with_editor(cli, tmp_path, script).json("edit", name)
     assert (tmp_path / "facts").read_text() == "tmpfs 600 700\n" and is_edit_directory_removed(tmp_path)
     stored = sm.get_secret_value(SecretId=name)
@@ -241,9 +272,15 @@ def test_edit_uses_a_private_file_in_memory(cli, sm, name, tmp_path):
     assert labels(sm, name) == [["AWSPREVIOUS"], ["AWSCURRENT"]]
 
 
-@pytest.mark.parametrize("script, reason", [
-    ('echo {} > "$1"; exit 3', "status 3"), (': > "$1"', "empty"), ('echo , >> "$1"', "no longer JSON"), (r'printf "\377" > "$1"', "not UTF-8"),
-])
+@pytest.mark.parametrize(
+    "script, reason",
+    [
+        ('echo {} > "$1"; exit 3', "status 3"),
+        (': > "$1"', "empty"),
+        ('echo , >> "$1"', "no longer JSON"),
+        (r'printf "\377" > "$1"', "not UTF-8"),
+    ],
+)
 def test_failed_or_invalid_edit_is_not_stored(cli, sm, name, value, tmp_path, script, reason):
     sm.create_secret(Name=name, SecretString=json.dumps({"password": value}))
     assert reason in with_editor(cli, tmp_path, script).refusal("edit", name)
@@ -259,7 +296,9 @@ def test_edit_does_not_overwrite_a_concurrent_change(cli, sm, secret, tmp_path):
 def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):
     os.mkfifo(tmp_path / "gate")
     # Each editor opens the FIFO, signals that it is ready, and exits when the test closes the FIFO.
-    commands = with_editor(cli, tmp_path, f'exec < {tmp_path}/gate; echo $MINE > "$1"; touch {tmp_path}/ready.$MINE; cat')
+    commands = with_editor(
+        cli, tmp_path, f'exec < {tmp_path}/gate; echo $MINE > "$1"; touch {tmp_path}/ready.$MINE; cat'
+    )
     with open(os.open(tmp_path / "gate", os.O_RDWR)):
         words = [executable(), "secret", "edit", secret["Name"]]
         streams = {"stdin": subprocess.DEVNULL, "stderr": subprocess.PIPE}
@@ -267,13 +306,18 @@ def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):
         wait_for(lambda: len(list(tmp_path.glob("ready.*"))) == len(edits), 30, "the editors")
     errors = [edit.communicate(timeout=60)[1] for edit in edits]
     [winner] = [n for n, edit in enumerate(edits) if edit.returncode == 0]
-    assert current_value(sm, secret["Name"]) == str(winner) and sum(b"changed while you edited" in error for error in errors) == 3
+    assert (
+        current_value(sm, secret["Name"]) == str(winner)
+        and sum(b"changed while you edited" in error for error in errors) == 3
+    )
     assert sorted(sum(labels(sm, secret["Name"]), [])) == ["AWSCURRENT", "AWSPREVIOUS"]
 
 
 def test_edit_without_the_right_to_move_labels_leaves_no_draft(node, cli, sm, secret, tmp_path):
     writer = cli.of(user(node, "secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"))
-    assert "UpdateSecretVersionStage" in with_editor(writer, tmp_path, 'echo mine > "$1"').refusal("edit", secret["Name"])
+    assert "UpdateSecretVersionStage" in with_editor(writer, tmp_path, 'echo mine > "$1"').refusal(
+        "edit", secret["Name"]
+    )
     assert labels(sm, secret["Name"]) == [["AWSCURRENT"]]
 
 
@@ -310,10 +354,23 @@ def test_list_matches_substrings_and_prints_a_tree(node, cli, sm):
     for name in ("api", "pay", "pay/Stripe-key", "pay/eu/db", "zoo/stripe"):
         sm.create_secret(Name=f"{top}/{name}", Description="a\nb")
     found = cli.json("list", "sTRIPE", "--prefix", top)["secrets"]
-    assert [entry["name"] for entry in found] == [f"{top}/pay/Stripe-key", f"{top}/zoo/stripe"] and re.fullmatch(TIME_PATTERN, found[0]["last_changed"])
-    assert re.fullmatch(rf"NAME +CHANGED +DESCRIPTION\n{top}/api +{TIME_PATTERN} +a\\u000ab\n", cli("list", f"{top}/api").decode())
+    assert [entry["name"] for entry in found] == [f"{top}/pay/Stripe-key", f"{top}/zoo/stripe"] and re.fullmatch(
+        TIME_PATTERN, found[0]["last_changed"]
+    )
+    assert re.fullmatch(
+        rf"NAME +CHANGED +DESCRIPTION\n{top}/api +{TIME_PATTERN} +a\\u000ab\n", cli("list", f"{top}/api").decode()
+    )
     assert cli("list", top, "--tree").decode().splitlines() == [
-        f"{top}/", "├── api", "├── pay", "├── pay/", "│   ├── Stripe-key", "│   └── eu/", "│       └── db", "└── zoo/", "    └── stripe"]
+        f"{top}/",
+        "├── api",
+        "├── pay",
+        "├── pay/",
+        "│   ├── Stripe-key",
+        "│   └── eu/",
+        "│       └── db",
+        "└── zoo/",
+        "    └── stripe",
+    ]
     assert cli.of(user(node)).json("list", top) == {"secrets": []}
 
 
@@ -321,11 +378,15 @@ def test_history_shows_authors_and_rollback_restores_a_version(node, cli, sm, se
     name = secret["Name"]
     writer = user(node, "secretsmanager:PutSecretValue")
     assert "no version 'AWSPREVIOUS'" in cli.refusal("rollback", name)
-    ids = [secret["VersionId"]] + [writer.sm.put_secret_value(SecretId=name, SecretString=f"v{n}")["VersionId"] for n in (1, 2)]
+    ids = [secret["VersionId"]] + [
+        writer.sm.put_secret_value(SecretId=name, SecretString=f"v{n}")["VersionId"] for n in (1, 2)
+    ]
     versions = cli.json("history", name)["versions"]
     assert [version["version_id"] for version in versions] == ids[::-1]
     assert (versions[0]["created_by"], versions[-1]["created_by"]) == (writer.arn, f"arn:aws:iam::{node.account}:root")
-    assert re.fullmatch(rf"{ids[-1]} +{TIME_PATTERN} +AWSCURRENT +{writer.arn}", cli("history", name).decode().splitlines()[1])
+    assert re.fullmatch(
+        rf"{ids[-1]} +{TIME_PATTERN} +AWSCURRENT +{writer.arn}", cli("history", name).decode().splitlines()[1]
+    )
 
     for expected in ("v1", "v2"):
         cli("rollback", name)

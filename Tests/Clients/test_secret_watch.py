@@ -1,4 +1,5 @@
 """`conclave secret watch`: its output, --exec, the cursor file, and its behaviour during a cluster outage."""
+
 from __future__ import annotations
 
 import json
@@ -33,7 +34,12 @@ class WatchProcess:
         self.log = folder / "log"
         with open(self.output, "w") as output, open(self.log, "w") as log:
             self.process = subprocess.Popen(
-                [executable(), *map(str, arguments)], env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
+                [executable(), *map(str, arguments)],
+                env=environment,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=log,
+            )
 
     def wait_for_log_text(self, text: str, count: int = 1) -> None:
         def is_logged() -> bool:
@@ -59,8 +65,21 @@ def watch(tmp_path: Path) -> Iterator[Callable[..., WatchProcess]]:
     """Returns a function that starts the command and waits until it is watching."""
     started: list[WatchProcess] = []
 
-    def start(node: Node, *arguments: object, command: str = "secret watch", ready: str = "watching for changes", **variables: str) -> WatchProcess:
-        started.append(WatchProcess(tmp_path / f"watch-{len(started)}", {**node.client_environment(), **variables}, *command.split(), *arguments))
+    def start(
+        node: Node,
+        *arguments: object,
+        command: str = "secret watch",
+        ready: str = "watching for changes",
+        **variables: str,
+    ) -> WatchProcess:
+        started.append(
+            WatchProcess(
+                tmp_path / f"watch-{len(started)}",
+                {**node.client_environment(), **variables},
+                *command.split(),
+                *arguments,
+            )
+        )
         started[-1].wait_for_log_text(ready)
         return started[-1]
 
@@ -90,8 +109,12 @@ def test_each_change_prints_one_line_without_the_value(node, sm, secret, name, w
     [event] = running.events(1)
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", event.pop("time"))
     assert event == {
-        "event": "changed", "name": name, "arn": secret["ARN"], "version_id": secret["VersionId"],
-        "labels": {"AWSCURRENT": secret["VersionId"], "AWSPENDING": pending}}
+        "event": "changed",
+        "name": name,
+        "arn": secret["ARN"],
+        "version_id": secret["VersionId"],
+        "labels": {"AWSCURRENT": secret["VersionId"], "AWSPENDING": pending},
+    }
     created = sm.create_secret(Name=folder + "new", SecretString=new_value())
     assert running.events(2)[1]["version_id"] == created["VersionId"]
     sm.delete_secret(SecretId=name)
@@ -120,7 +143,11 @@ def test_exec_command_gets_the_event_can_read_the_secret_and_is_retried(node, sm
     value = new_value("longer")
     version = sm.put_secret_value(SecretId=name, SecretString=value)["VersionId"]
     event, length, variables = running.lines(3)
-    assert (json.loads(event)["version_id"], int(length), variables) == (version, len(value), f"changed {secret['ARN']} {version}")
+    assert (json.loads(event)["version_id"], int(length), variables) == (
+        version,
+        len(value),
+        f"changed {secret['ARN']} {version}",
+    )
     running.wait_for_log_text("it ended with status 7")
 
 
@@ -174,11 +201,17 @@ def test_watch_exits_when_its_access_key_is_deleted(node, secret, name, watch, t
     iam = node.client(service="iam")
     user = new_name("watcher-")
     iam.create_user(UserName=user)
-    iam.put_user_policy(UserName=user, PolicyName="read", PolicyDocument=document("secretsmanager:GetSecretValue", Resource=secret["ARN"]))
+    iam.put_user_policy(
+        UserName=user,
+        PolicyName="read",
+        PolicyDocument=document("secretsmanager:GetSecretValue", Resource=secret["ARN"]),
+    )
     key = iam.create_access_key(UserName=user)["AccessKey"]
     # A pending long poll is refused only when it times out, so hold the command until the key is deleted.
     hold = f"cat; until test -e {shlex.quote(str(tmp_path / 'deleted'))}; do sleep 0.05; done"
-    running = watch(node, name, "--exec", hold, AWS_ACCESS_KEY_ID=key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=key["SecretAccessKey"])
+    running = watch(
+        node, name, "--exec", hold, AWS_ACCESS_KEY_ID=key["AccessKeyId"], AWS_SECRET_ACCESS_KEY=key["SecretAccessKey"]
+    )
     put(node, name)
     running.events(1)
     iam.delete_access_key(UserName=user, AccessKeyId=key["AccessKeyId"])
@@ -190,7 +223,13 @@ def test_watch_exits_when_its_access_key_is_deleted(node, secret, name, watch, t
 
 @pytest.mark.parametrize(
     ("arguments", "said"),
-    [((), "name a secret, or give --prefix"), (("prod/*",), "is a pattern"), (("db#key",), "names a member"), (("db", "--exec", " "), "is empty")])
+    [
+        ((), "name a secret, or give --prefix"),
+        (("prod/*",), "is a pattern"),
+        (("db#key",), "names a member"),
+        (("db", "--exec", " "), "is empty"),
+    ],
+)
 def test_invalid_arguments_are_rejected(node, arguments, said):
     assert said in watch_error(node, *arguments)
 
@@ -210,14 +249,28 @@ def test_unwritable_cursor_file_fails_at_startup(node, tmp_path):
 def test_unreachable_cluster_fails_at_startup(node):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        assert "Connection refused" in watch_error(node, "db", AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}")
+        assert "Connection refused" in watch_error(
+            node, "db", AWS_ENDPOINT_URL=f"https://127.0.0.1:{closed.getsockname()[1]}"
+        )
 
 
 def test_clients_poll_an_older_release_and_watch_after_its_upgrade(make_node, watch):
     old = make_node(binary=previous("--0.8")).start()
     assert "upgrade all its nodes to release 0.9.0" in watch_error(old, "db")
     old.client().create_secret(Name="db", SecretString="one")
-    program = ("--restart", "--refresh-seconds", 1, "--format", "json", "--env", "A=db", "--", "sh", "-c", 'echo "$A"; exec sleep 600')
+    program = (
+        "--restart",
+        "--refresh-seconds",
+        1,
+        "--format",
+        "json",
+        "--env",
+        "A=db",
+        "--",
+        "sh",
+        "-c",
+        'echo "$A"; exec sleep 600',
+    )
     running = watch(old, *program, command="run", ready="polling until then")
     running.lines(1)
     old.client().put_secret_value(SecretId="db", SecretString="two")

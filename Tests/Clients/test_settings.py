@@ -1,5 +1,7 @@
-"""Settings, files and error messages from an operator's view: valid settings take effect, and errors name their cause.
+"""Settings, files and error messages from an operator's view: valid settings take effect, and errors name
+their cause.
 """
+
 from __future__ import annotations
 
 import json
@@ -48,7 +50,13 @@ def test_packaged_config_file_lists_every_setting(own_node, tmp_path):
 
 def test_config_file_is_read_from_conclave_config(make_node, tmp_path):
     file = tmp_path / "conclave.yaml"
-    lines = ["# für die erste Umgebung", "ops-listen: 127.0.0.1:0", "tls-names: [a.example, b.example]", "peer-advertise: ~", ""]
+    lines = [
+        "# für die erste Umgebung",
+        "ops-listen: 127.0.0.1:0",
+        "tls-names: [a.example, b.example]",
+        "peer-advertise: ~",
+        "",
+    ]
     file.write_bytes("\r\n".join(lines).encode("utf-16"))
     node = make_node().start(environment={"CONCLAVE_CONFIG": str(file)})
     assert (node.data / "ops-address").exists()
@@ -64,7 +72,10 @@ def test_unknown_variables_are_logged_and_empty_ones_count_as_unset(make_node):
 
 
 def test_variables_of_project_scripts_cause_no_warning(make_node):
-    scripts = [REPOSITORY / "Tests" / "run", *(path for path in (REPOSITORY / "Cluster").rglob("*") if path.is_file() and path.suffix != ".pyc")]
+    scripts = [
+        REPOSITORY / "Tests" / "run",
+        *(path for path in (REPOSITORY / "Cluster").rglob("*") if path.is_file() and path.suffix != ".pyc"),
+    ]
     names = {name for script in scripts for name in re.findall(r"CONCLAVE_[A-Z_]+", script.read_text())}
     assert "CONCLAVE_STATE_DIR" in names
     node = make_node().start(environment=dict.fromkeys(names - {"CONCLAVE_LOG_LEVEL"}, "x"))
@@ -72,7 +83,11 @@ def test_variables_of_project_scripts_cause_no_warning(make_node):
 
 
 def test_commands_read_the_data_directory_from_the_environment(own_node):
-    wait_for(lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0, 20, "a healthy node")
+    wait_for(
+        lambda: conclave("cluster", "status", CONCLAVE_DATA_DIR=str(own_node.data)).returncode == 0,
+        20,
+        "a healthy node",
+    )
     assert "no data directory" in refusal(conclave("cluster", "members"))
 
 
@@ -96,7 +111,17 @@ def test_wildcard_address_error_suggests_the_right_form(make_node):
 
 
 def test_unresolvable_host_error_names_the_host_and_setting(make_node):
-    done = conclave("serve", "--data-dir", make_node().data, "--listen", "127.0.0.1:0", "--peer-listen", "nowhere.invalid:0", "--log-level", "Error")
+    done = conclave(
+        "serve",
+        "--data-dir",
+        make_node().data,
+        "--listen",
+        "127.0.0.1:0",
+        "--peer-listen",
+        "nowhere.invalid:0",
+        "--log-level",
+        "Error",
+    )
     message = refusal(done)
     assert "nowhere.invalid" in message and "peer-listen" in message
 
@@ -107,7 +132,9 @@ def test_log_shows_addresses_as_host_and_port(own_node):
 
 def test_ops_address_file_is_usable_in_a_url(make_node):
     node = make_node().start(options=["--ops-listen", "[::1]:0"])
-    with urllib.request.urlopen(f"http://{(node.data / 'ops-address').read_text().strip()}/health", timeout=10) as answer:
+    with urllib.request.urlopen(
+        f"http://{(node.data / 'ops-address').read_text().strip()}/health", timeout=10
+    ) as answer:
         assert answer.status == 200
 
 
@@ -183,7 +210,12 @@ def init(data: Path, *options: str, **more):
 def test_refused_init_leaves_no_files(tmp_path):
     data = tmp_path / "data"
     seal = tmp_path / "seal.key"
-    for options in (["--listen", "nowhere"], ["--peer-listen", "0.0.0.0:8444"], ["--tls-name", "a b"], ["--account", "1"]):
+    for options in (
+        ["--listen", "nowhere"],
+        ["--peer-listen", "0.0.0.0:8444"],
+        ["--tls-name", "a b"],
+        ["--account", "1"],
+    ):
         refusal(init(data, "--seal-key-file", str(seal), *options))
         assert list(tmp_path.iterdir()) == []
     seal.write_text("no key")
@@ -215,7 +247,8 @@ def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path)
     done = conclave("check", "--config", file, "--listen", "127.0.0.1:3", "--format", "json", **variables)
     reported = {setting["setting"]: (setting["value"], setting["from"]) for setting in json.loads(done.stdout)}
     assert reported == {
-        "data-dir": (str(own_node.data), f"data-dir in '{file}'"), "listen": ("127.0.0.1:3", "--listen"),
+        "data-dir": (str(own_node.data), f"data-dir in '{file}'"),
+        "listen": ("127.0.0.1:3", "--listen"),
         "peer-listen": ("127.0.0.1:4", "CONCLAVE_PEER_LISTEN"),
     }
     assert "CONCLAVE_LISTN" in done.stderr
@@ -231,7 +264,8 @@ def test_check_reports_effective_settings_and_startup_errors(own_node, tmp_path)
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
 def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
-    """Otherwise, run as root, `check` would reject a key that the node's user may read and advise removing that access.
+    """Otherwise, run as root, `check` would reject a key that the node's user may read and advise removing
+    that access.
     """
     data = tmp_path / "data"
     key = make_key(tmp_path / "seal.key")
@@ -240,7 +274,9 @@ def test_check_by_another_user_says_to_run_as_the_owner(tmp_path):
         shutil.chown(path, "nobody")
     shutil.chown(key, group="nogroup")
     key.chmod(0o640)
-    assert "belongs to another user; run conclave as its owner" in refusal(conclave("check", "--data-dir", data, "--seal-key-file", key))
+    assert "belongs to another user; run conclave as its owner" in refusal(
+        conclave("check", "--data-dir", data, "--seal-key-file", key)
+    )
 
 
 def test_init_restricts_an_empty_directory_but_leaves_a_nonempty_one_unchanged(tmp_path):
@@ -263,8 +299,23 @@ def test_init_creates_nothing_if_it_cannot_print_the_root_key(tmp_path, given):
         make_key(key)
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
-            [executable(), "operator", "init", "--data-dir", str(tmp_path / "data"), "--region", "us-east-1", "--seal-key-file", str(key)],
-            env=plain_environment(), stdin=subprocess.DEVNULL, stdout=full, stderr=subprocess.PIPE, text=True, timeout=60,
+            [
+                executable(),
+                "operator",
+                "init",
+                "--data-dir",
+                str(tmp_path / "data"),
+                "--region",
+                "us-east-1",
+                "--seal-key-file",
+                str(key),
+            ],
+            env=plain_environment(),
+            stdin=subprocess.DEVNULL,
+            stdout=full,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=60,
         )
     assert done.returncode != 0 and "nothing was made" in done.stderr
     assert list(tmp_path.iterdir()) == [key][:given]
@@ -274,7 +325,12 @@ def test_token_create_fails_if_it_cannot_print_the_token(own_node):
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
             [executable(), "cluster", "token", "create", "--data-dir", str(own_node.data)],
-            env=plain_environment(), stdin=subprocess.DEVNULL, stdout=full, stderr=subprocess.PIPE, text=True, timeout=60,
+            env=plain_environment(),
+            stdin=subprocess.DEVNULL,
+            stdout=full,
+            stderr=subprocess.PIPE,
+            text=True,
+            timeout=60,
         )
     assert done.returncode == 1 and "No space left" in done.stderr
 
@@ -282,7 +338,7 @@ def test_token_create_fails_if_it_cannot_print_the_token(own_node):
 def test_init_reports_an_earlier_interrupted_init(tmp_path):
     data = tmp_path / "data"
     assert init(data).returncode == 0
-    (data / "keyring").unlink() # `init` writes this file last.
+    (data / "keyring").unlink()  # `init` writes this file last.
     assert "cut short" in refusal(init(data)) and "seal.key" not in refusal(init(data))
 
 
@@ -309,6 +365,7 @@ def test_init_on_a_full_disk_leaves_no_files(tmp_path):
 @LONG
 def test_status_exits_with_3_if_the_node_is_down_or_hangs(own_node, tmp_path):
     """Exit status 1 is reserved for a cluster that serves but has a problem."""
+
     def exit_status(data: Path) -> int:
         return conclave("cluster", "status", "--data-dir", data).returncode
 
@@ -328,4 +385,9 @@ def test_status_exits_with_3_if_the_node_is_down_or_hangs(own_node, tmp_path):
 def test_status_reports_how_many_node_losses_are_tolerated(own_node):
     wait_for(lambda: conclave("cluster", "status", "--data-dir", own_node.data).returncode == 0, 20, "a healthy node")
     assert "No further node may be lost" in conclave("cluster", "status", "--data-dir", own_node.data).stdout
-    assert json.loads(conclave("cluster", "status", "--data-dir", own_node.data, "--format", "json").stdout)["tolerated_losses"] == 0
+    assert (
+        json.loads(conclave("cluster", "status", "--data-dir", own_node.data, "--format", "json").stdout)[
+            "tolerated_losses"
+        ]
+        == 0
+    )

@@ -1,4 +1,5 @@
 """Browser sign-in failures: invalid links, invalid state, and a misbehaving provider."""
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -41,27 +42,43 @@ NODE_COUNT = 1
 # -- Bad input in the browser
 
 
-@pytest.mark.parametrize("client, changes, words", [
-    *[(SAME_DEVICE, {"redirect_uri": url}, "not allowed") for url in [
-        "https://other.invalid/oauth/callback", "http://127.0.0.1:80@other.invalid/oauth/callback", "http://127.0.0.1.invalid:80/oauth/callback",
-        "http://127.0.0.1:80/other", "http://127.0.0.1:+80/oauth/callback", "http://127.0.0.1:80/oauth/callback?more", None]],
-    (CROSS_DEVICE, {"redirect_uri": "https://other.invalid/v1/sessions/confirmation"}, "not allowed"),
-    (CONSOLE, {"redirect_uri": "https://other.invalid/console"}, "not allowed"),
-    (CONSOLE, {"redirect_uri": "http://127.0.0.1:80/oauth/callback"}, "not allowed"),
-    (SAME_DEVICE, {"client_id": "other"}, "client id"),
-    (SAME_DEVICE, {"response_type": "token"}, "response_type=code"),
-    (SAME_DEVICE, {"code_challenge_method": "plain"}, "code_challenge"),
-    (SAME_DEVICE, {"code_challenge": "AAAA"}, "code_challenge"),
-    (SAME_DEVICE, {"state": "a\r\nb"}, "state"),
-    (SAME_DEVICE, {"request": "AAAA"}, "expired"),
-])
-def test_invalid_link_is_refused_without_a_redirect(first: Node, browser: Browser, client: str, changes: dict, words: str) -> None:
+@pytest.mark.parametrize(
+    "client, changes, words",
+    [
+        *[
+            (SAME_DEVICE, {"redirect_uri": url}, "not allowed")
+            for url in [
+                "https://other.invalid/oauth/callback",
+                "http://127.0.0.1:80@other.invalid/oauth/callback",
+                "http://127.0.0.1.invalid:80/oauth/callback",
+                "http://127.0.0.1:80/other",
+                "http://127.0.0.1:+80/oauth/callback",
+                "http://127.0.0.1:80/oauth/callback?more",
+                None,
+            ]
+        ],
+        (CROSS_DEVICE, {"redirect_uri": "https://other.invalid/v1/sessions/confirmation"}, "not allowed"),
+        (CONSOLE, {"redirect_uri": "https://other.invalid/console"}, "not allowed"),
+        (CONSOLE, {"redirect_uri": "http://127.0.0.1:80/oauth/callback"}, "not allowed"),
+        (SAME_DEVICE, {"client_id": "other"}, "client id"),
+        (SAME_DEVICE, {"response_type": "token"}, "response_type=code"),
+        (SAME_DEVICE, {"code_challenge_method": "plain"}, "code_challenge"),
+        (SAME_DEVICE, {"code_challenge": "AAAA"}, "code_challenge"),
+        (SAME_DEVICE, {"state": "a\r\nb"}, "state"),
+        (SAME_DEVICE, {"request": "AAAA"}, "expired"),
+    ],
+)
+def test_invalid_link_is_refused_without_a_redirect(
+    first: Node, browser: Browser, client: str, changes: dict, words: str
+) -> None:
     page = browser.request(Login(first, client).url(**changes))
     assert_refused(page, 400, words)
     assert list(page.links.values()) == [f"{first.endpoint}/console"] and not browser.cookies
 
 
-def test_state_is_bound_to_the_browser_that_started_the_sign_in(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_state_is_bound_to_the_browser_that_started_the_sign_in(
+    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+) -> None:
     url = browser.callback_url(login.url(), "alice")
     calls = provider.calls["/token"]
     other = Browser(first, provider)
@@ -80,7 +97,9 @@ def test_state_is_bound_to_the_browser_that_started_the_sign_in(first: Node, pro
     assert_refused(other.request(action, {**fields, "role": page.roles[0]}), 400, "another browser")
     assert_refused(browser.request(action, {"ticket": state, "role": page.roles[0]}), 400, "did not begin here")
     assert_refused(browser.request(action, fields), 400, "No role was chosen")
-    assert_refused(browser.request(action, {**fields, "role": f"arn:aws:iam::{ACCOUNT}:role/admin"}), 403, "does not admit you")
+    assert_refused(
+        browser.request(action, {**fields, "role": f"arn:aws:iam::{ACCOUNT}:role/admin"}), 403, "does not admit you"
+    )
 
 
 def test_provider_code_works_once_and_the_page_offers_a_retry(browser: Browser, login: Login) -> None:
@@ -100,28 +119,36 @@ def test_provider_error_is_shown_without_its_free_text(browser: Browser, login: 
 
 
 def test_confirmation_page_does_not_show_a_code_from_the_url(first: Node, browser: Browser) -> None:
-    assert_refused(browser.request(f"{first.endpoint}/v1/sessions/confirmation?code=a&state=b"), 400, "aws login --remote")
+    assert_refused(
+        browser.request(f"{first.endpoint}/v1/sessions/confirmation?code=a&state=b"), 400, "aws login --remote"
+    )
 
 
 # -- A provider that misbehaves
 
 
-@pytest.mark.parametrize("claims, words", [
-    ({"nonce": "other"}, "nonce is wrong"),
-    ({"nonce": None}, "nonce is wrong"),
-    ({"aud": "other"}, "for another client"),
-    ({"aud": "other", "azp": "conclave"}, "for another client"),
-    ({"aud": ["conclave", "other"], "azp": "other"}, "for another client"),
-    ({"iss": "https://127.0.0.1:1"}, "another issuer"),
-    ({"exp": 1_000}, "not valid now"),
-    ({"sub": None}, "lacks the claim sub"),
-    ({"groups": None}, "The provider sent no groups"),
-    ({"groups": []}, "--groups-claim, --scope and --userinfo"),
-    ({"groups": ["payments", *map(str, range(999))]}, "sent 1000 groups"),
-    ({"groups": ["payments", *map(str, range(1500))]}, "too many groups"),
-    ({"groups": ["payments", *(f"{number:036}" for number in range(999))]}, "fewer groups"),
-], ids=lambda value: value if isinstance(value, str) else "")
-def test_invalid_id_token_is_refused(provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str) -> None:
+@pytest.mark.parametrize(
+    "claims, words",
+    [
+        ({"nonce": "other"}, "nonce is wrong"),
+        ({"nonce": None}, "nonce is wrong"),
+        ({"aud": "other"}, "for another client"),
+        ({"aud": "other", "azp": "conclave"}, "for another client"),
+        ({"aud": ["conclave", "other"], "azp": "other"}, "for another client"),
+        ({"iss": "https://127.0.0.1:1"}, "another issuer"),
+        ({"exp": 1_000}, "not valid now"),
+        ({"sub": None}, "lacks the claim sub"),
+        ({"groups": None}, "The provider sent no groups"),
+        ({"groups": []}, "--groups-claim, --scope and --userinfo"),
+        ({"groups": ["payments", *map(str, range(999))]}, "sent 1000 groups"),
+        ({"groups": ["payments", *map(str, range(1500))]}, "too many groups"),
+        ({"groups": ["payments", *(f"{number:036}" for number in range(999))]}, "fewer groups"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_invalid_id_token_is_refused(
+    provider: ScriptedProvider, browser: Browser, login: Login, claims: dict, words: str
+) -> None:
     provider.claims = claims
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, words)
 
@@ -139,21 +166,29 @@ def test_markup_in_a_name_is_escaped(provider: ScriptedProvider, browser: Browse
         assert page.status == status and "script_alert" in page.text and "script" not in [tag for tag, _ in page.tags]
 
 
-@pytest.mark.parametrize("reply, words", [
-    ((200, {}, b"\xff<html>"), "cannot be used"),
-    (json_reply({"id_token": 5}), "cannot be used"),
-    ((200, {}, b" " * 300_000), "cannot be used"),
-    ((500, {}, b""), "cannot be used"),
-    ((307, {"Location": "/moved"}, b""), "cannot be used"),
-    (json_reply({"error": "invalid_client"}, 401), "client id or secret"),
-], ids=["garbage", "number", "long", "error", "redirect", "secret"])
-def test_invalid_provider_response_is_refused(provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str) -> None:
+@pytest.mark.parametrize(
+    "reply, words",
+    [
+        ((200, {}, b"\xff<html>"), "cannot be used"),
+        (json_reply({"id_token": 5}), "cannot be used"),
+        ((200, {}, b" " * 300_000), "cannot be used"),
+        ((500, {}, b""), "cannot be used"),
+        ((307, {"Location": "/moved"}, b""), "cannot be used"),
+        (json_reply({"error": "invalid_client"}, 401), "client id or secret"),
+    ],
+    ids=["garbage", "number", "long", "error", "redirect", "secret"],
+)
+def test_invalid_provider_response_is_refused(
+    provider: ScriptedProvider, browser: Browser, login: Login, reply: Any, words: str
+) -> None:
     provider.faults["/token"] = lambda: reply
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 502, words)
     assert provider.calls["/moved"] == 0
 
 
-def test_hung_provider_does_not_block_renewals(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_hung_provider_does_not_block_renewals(
+    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+) -> None:
     session = sign_in(first, provider, "alice")
     calls = provider.calls["/token"]
     provider.faults["/token"] = provider.hang
@@ -165,7 +200,9 @@ def test_hung_provider_does_not_block_renewals(first: Node, provider: ScriptedPr
     wait_for(lambda: f"no answer from {provider.url}" in first.log.read_text(), 30, "the cause in the log")
 
 
-def test_provider_key_rotation_during_sign_in_works_but_unpublished_keys_fail(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_provider_key_rotation_during_sign_in_works_but_unpublished_keys_fail(
+    provider: ScriptedProvider, browser: Browser, login: Login
+) -> None:
     url = browser.callback_url(login.url(), "alice")
     provider.key = SigningKey()
     assert browser.request(url).roles

@@ -1,6 +1,7 @@
 """A Deny on signed-in people applies in trust, identity and secret policies, also to derived sessions. A Deny that can
 never apply is reported as a finding.
 """
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -29,7 +30,13 @@ NEVER_APPLIES = "deny-never-applies"
 SETTINGS = ("--mfa-amr", "otp", "--userinfo")
 CHAIN = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
 DENY_READ = {"Effect": "Deny", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
-COLLEAGUE = {"email": "ann@example.org", "email_verified": True, "groups": ["staff"], "realm_access": {"roles": ["staff"]}, "amr": ["otp"]}
+COLLEAGUE = {
+    "email": "ann@example.org",
+    "email_verified": True,
+    "groups": ["staff"],
+    "realm_access": {"roles": ["staff"]},
+    "amr": ["otp"],
+}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -40,17 +47,24 @@ def settings(cluster, scripted) -> None:
 def deny_in_secret(node, condition: dict) -> str:
     """Creates a secret whose policy denies reading under `condition`, and returns its ARN."""
     arn = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
-    node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy({**DENY_READ, "Principal": "*", "Condition": condition}))
+    node.client().put_resource_policy(
+        SecretId=arn, ResourcePolicy=policy({**DENY_READ, "Principal": "*", "Condition": condition})
+    )
     return arn
 
 
 def session_clients(node, provider, sub: str, role: str) -> list:
     """Returns clients for the person's session and for a session derived from it."""
     login = sign_in(node, provider, sub, role)
-    return [login.client(), as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"])]
+    return [
+        login.client(),
+        as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"]),
+    ]
 
 
-def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: str, userinfo: dict | None = None) -> None:
+def assert_deny_holds(
+    node, provider, condition: dict, denied: str, colleague: str, userinfo: dict | None = None
+) -> None:
     """Checks that, in each kind of policy, a Deny with `condition` blocks the subject `denied` but not `colleague`.
 
     `userinfo` is the provider's userinfo response for `denied`, which may differ from the ID token.
@@ -60,37 +74,97 @@ def assert_deny_holds(node, provider, condition: dict, denied: str, colleague: s
     chained = create_role(node, provider, CHAIN, {**CHAIN, "Effect": "Deny", "Condition": condition})
     by_identity = node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
     document = policy({**DENY_READ, "Resource": by_identity, "Condition": condition})
-    node.client(service="iam").put_role_policy(RoleName=role.rsplit("/", 1)[1], PolicyName="deny", PolicyDocument=document)
+    node.client(service="iam").put_role_policy(
+        RoleName=role.rsplit("/", 1)[1], PolicyName="deny", PolicyDocument=document
+    )
     by_secret = deny_in_secret(node, condition)
 
     def results(sub: str) -> dict:
         login = sign_in(node, provider, sub, role)
-        derived = as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"])
+        derived = as_somebody(
+            node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"]
+        )
         found = {
             f"{kind} policy, {session} session": outcome(client.get_secret_value, SecretId=arn)
-            for kind, arn in (("identity", by_identity), ("secret", by_secret)) for session, client in (("own", login.client()), ("derived", derived))
+            for kind, arn in (("identity", by_identity), ("secret", by_secret))
+            for session, client in (("own", login.client()), ("derived", derived))
         }
-        found["trust policy, AssumeRole"] = outcome(login.client("sts").assume_role, RoleArn=chained, RoleSessionName="derived")
+        found["trust policy, AssumeRole"] = outcome(
+            login.client("sts").assume_role, RoleArn=chained, RoleSessionName="derived"
+        )
         found["trust policy, sign-in"] = "ok" if guarded in role_page(node, provider, sub).roles else DENIED
         return found
 
     assert not {place: result for place, result in results(colleague).items() if result != "ok"}
     provider.userinfo = userinfo or {}
     assert not {place: result for place, result in results(denied).items() if not result.startswith("AccessDenied")}
-    assert not [finding for finding in shown(node, NEVER_APPLIES) if finding["subject"] in (role, guarded, chained, by_secret)]
+    assert not [
+        finding for finding in shown(node, NEVER_APPLIES) if finding["subject"] in (role, guarded, chained, by_secret)
+    ]
 
 
-@pytest.mark.parametrize("operator, key, value, claims", [
-    pytest.param("StringEquals", "email", "Bob.Smith@example.org", {"email": "Bob.Smith@example.org"}, id="address as sent"),
-    pytest.param("StringEquals", "email", "BOB@example.org", {"email": "bob@Example.ORG"}, id="address in another case", marks=LONG),
-    pytest.param("StringLike", "email", "*@Partner.example", {"email": "bob@PARTNER.example"}, id="address by pattern", marks=LONG),
-    pytest.param("StringNotEquals", "email", "Ann@Example.org", {"email": "bob@example.org"}, id="all but one address", marks=LONG),
-    pytest.param("StringEquals", "email", "Bob@example.org", {"email": "bob@example.org", "email_verified": False}, id="unverified", marks=LONG),
-    pytest.param("StringEquals", "domain", "Partner.example", {"email": "bob@partner.EXAMPLE"}, id="domain", marks=LONG),
-    pytest.param("ForAnyValue:StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group"),
-    pytest.param("StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group without ForAnyValue", marks=LONG),
-    pytest.param("ForAnyValue:StringEquals", "realm_access.roles", "temp", {"realm_access": {"roles": ["temp"]}}, id="nested claim", marks=LONG),
-])
+@pytest.mark.parametrize(
+    "operator, key, value, claims",
+    [
+        pytest.param(
+            "StringEquals", "email", "Bob.Smith@example.org", {"email": "Bob.Smith@example.org"}, id="address as sent"
+        ),
+        pytest.param(
+            "StringEquals",
+            "email",
+            "BOB@example.org",
+            {"email": "bob@Example.ORG"},
+            id="address in another case",
+            marks=LONG,
+        ),
+        pytest.param(
+            "StringLike",
+            "email",
+            "*@Partner.example",
+            {"email": "bob@PARTNER.example"},
+            id="address by pattern",
+            marks=LONG,
+        ),
+        pytest.param(
+            "StringNotEquals",
+            "email",
+            "Ann@Example.org",
+            {"email": "bob@example.org"},
+            id="all but one address",
+            marks=LONG,
+        ),
+        pytest.param(
+            "StringEquals",
+            "email",
+            "Bob@example.org",
+            {"email": "bob@example.org", "email_verified": False},
+            id="unverified",
+            marks=LONG,
+        ),
+        pytest.param(
+            "StringEquals", "domain", "Partner.example", {"email": "bob@partner.EXAMPLE"}, id="domain", marks=LONG
+        ),
+        pytest.param(
+            "ForAnyValue:StringEquals", "groups", "contractors", {"groups": ["staff", "contractors"]}, id="group"
+        ),
+        pytest.param(
+            "StringEquals",
+            "groups",
+            "contractors",
+            {"groups": ["staff", "contractors"]},
+            id="group without ForAnyValue",
+            marks=LONG,
+        ),
+        pytest.param(
+            "ForAnyValue:StringEquals",
+            "realm_access.roles",
+            "temp",
+            {"realm_access": {"roles": ["temp"]}},
+            id="nested claim",
+            marks=LONG,
+        ),
+    ],
+)
 def test_deny_on_a_claim_applies(first, provider, operator, key, value, claims):
     denied = add_person(provider, **{**COLLEAGUE, **claims})
     colleague = add_person(provider, **COLLEAGUE)
@@ -115,7 +189,9 @@ def test_deny_applies_to_a_group_from_a_nested_claim(first, provider):
     denied, colleague = (add_person(provider, realm_access={"roles": [group]}) for group in ("contractors", "staff"))
     enable(first, provider, "--groups-claim", "realm_access.roles")
     try:
-        assert_deny_holds(first, provider, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}, denied, colleague)
+        assert_deny_holds(
+            first, provider, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}, denied, colleague
+        )
     finally:
         enable(first, provider, *SETTINGS)
 
@@ -131,7 +207,9 @@ def test_deny_on_mfa_age_applies(first, provider):
 def test_mfa_age_increases_during_a_session(first, provider):
     arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
     role = create_role(first, provider, CHAIN)
-    clients = session_clients(first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role)
+    clients = session_clients(
+        first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role
+    )
 
     def reads() -> set[str]:
         return {outcome(client.get_secret_value, SecretId=arn) for client in clients for _ in range(3)}
@@ -142,7 +220,10 @@ def test_mfa_age_increases_during_a_session(first, provider):
 
 def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first, provider):
     arn = deny_in_secret(first, {"Bool": {"conclave:SignIn": "true"}})
-    clients = [*session_clients(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)), first.client()]
+    clients = [
+        *session_clients(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)),
+        first.client(),
+    ]
     assert [outcome(client.get_secret_value, SecretId=arn) for client in clients] == [DENIED, DENIED, "ok"]
 
 
@@ -154,7 +235,9 @@ def test_batch_reads_and_explain_honour_a_deny_on_a_group(first, provider):
         sub = add_person(provider, groups=[group])
         for client in session_clients(first, provider, sub, role):
             assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
-        done = audit.run(first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn)
+        done = audit.run(
+            first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn
+        )
         assert json.loads(done.stdout)["decision"] == decision
 
 
@@ -166,13 +249,22 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, p
     user = new_name("user-")
     in_vpc = {"StringEquals": {"aws:SourceVpc": "vpc-1"}}
     user_arn = iam.create_user(UserName=user)["User"]["Arn"]
-    iam.put_user_policy(UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc}))
+    iam.put_user_policy(
+        UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc})
+    )
     secret = deny_in_secret(first, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
     role = create_role(first, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
-    key = make_key(first, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc})
+    key = make_key(
+        first, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc}
+    )
     # A negated condition is true when the key is absent, so this Deny does apply and is not a finding.
     deny_in_secret(first, {"StringNotEquals": {"aws:SourceVpc": "vpc-1"}})
-    expected = {user_arn: "'InVpc'", secret: "other.example.org:groups", role: "conclave:SignedIn", key: "aws:SourceVpc"}
+    expected = {
+        user_arn: "'InVpc'",
+        secret: "other.example.org:groups",
+        role: "conclave:SignedIn",
+        key: "aws:SourceVpc",
+    }
     wait_for(lambda: set(findings()) == set(expected), 15, "a finding for each policy", every=0.3)
     for subject, finding in findings().items():
         assert finding["severity"] == "warning" and expected[subject] in finding["text"], finding
@@ -187,7 +279,9 @@ def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first, provide
     arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
     enable(first, provider)
     try:
-        assert "--mfa-amr" in wait_for(lambda: shown(first, NEVER_APPLIES, arn), 15, "the finding", every=0.3)[0]["text"]
+        assert (
+            "--mfa-amr" in wait_for(lambda: shown(first, NEVER_APPLIES, arn), 15, "the finding", every=0.3)[0]["text"]
+        )
     finally:
         enable(first, provider, *SETTINGS)
     wait_for(lambda: not shown(first, NEVER_APPLIES, arn), 15, "the finding to end", every=0.3)

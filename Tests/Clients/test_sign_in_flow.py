@@ -1,4 +1,5 @@
 """The sign-in flow from provider to credentials, as browsers and `aws login` run it, and `conclave sign-in check`."""
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -49,7 +50,9 @@ NODE_COUNT = 3
 
 
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
-def test_each_step_may_reach_another_node(cluster: Cluster, first: Node, provider: ScriptedProvider, client: str) -> None:
+def test_each_step_may_reach_another_node(
+    cluster: Cluster, first: Node, provider: ScriptedProvider, client: str
+) -> None:
     round_robin = itertools.cycle(cluster.nodes)
     browser = Browser(first, provider, balancer=lambda: next(round_robin))
     login = Login(first, client)
@@ -59,7 +62,9 @@ def test_each_step_may_reach_another_node(cluster: Cluster, first: Node, provide
     login.redeem(login.code_of(browser.choose(page, "reports")), node=cluster.nodes[1])
     assert login.arn == f"arn:aws:sts::{ACCOUNT}:assumed-role/reports/alice@example.org"
     assert login.identity["sub"] == login.arn.replace("sts::", f"sts:{first.region}:")
-    assert (login.answer["tokenType"], login.answer["expiresIn"]) == ("aws_sigv4", 900) and 43_100 < login.answer["sessionExpiresIn"] <= 43_201
+    assert (login.answer["tokenType"], login.answer["expiresIn"]) == ("aws_sigv4", 900) and 43_100 < login.answer[
+        "sessionExpiresIn"
+    ] <= 43_201
     assert login.client("sts", cluster.nodes[2]).get_caller_identity()["Arn"] == login.arn
 
     old = login.answer
@@ -86,16 +91,28 @@ def test_two_tabs_sign_in_at_once(first: Node, browser: Browser) -> None:
 
 def test_cancel_redirects_to_the_client_with_access_denied(browser: Browser, login: Login) -> None:
     action, fields = browser.role_page(login.url(), "alice").form
-    assert browser.request(action, {**fields, "cancel": "yes"}).location == f"{login.redirect_uri}?error=access_denied&state={login.state}"
+    assert (
+        browser.request(action, {**fields, "cancel": "yes"}).location
+        == f"{login.redirect_uri}?error=access_denied&state={login.state}"
+    )
 
 
-def test_pages_have_security_headers_and_cookies_do_not_authenticate_api_calls(first: Node, browser: Browser, login: Login) -> None:
+def test_pages_have_security_headers_and_cookies_do_not_authenticate_api_calls(
+    first: Node, browser: Browser, login: Login
+) -> None:
     cookie = browser.request(login.url()).headers["Set-Cookie"]
     assert cookie.startswith("__Host-") and cookie.endswith("; Path=/; Secure; HttpOnly; SameSite=Lax")
-    for page, action in [(browser.role_page(login.url(), "alice"), "'self' http://127.0.0.1:49152"), (browser.open(login.url(state=None)), "'none'")]:
+    for page, action in [
+        (browser.role_page(login.url(), "alice"), "'self' http://127.0.0.1:49152"),
+        (browser.open(login.url(state=None)), "'none'"),
+    ]:
         rules = page.headers["Content-Security-Policy"].split("; ")
         assert {"default-src 'none'", "frame-ancestors 'none'", f"form-action {action}"} <= set(rules)
-        assert [page.headers[name] for name in ("X-Frame-Options", "Cache-Control", "Referrer-Policy")] == ["DENY", "no-store", "no-referrer"]
+        assert [page.headers[name] for name in ("X-Frame-Options", "Cache-Control", "Referrer-Policy")] == [
+            "DENY",
+            "no-store",
+            "no-referrer",
+        ]
     answer = browser.request(f"{first.endpoint}/", {"Action": "GetCallerIdentity", "Version": "2011-06-15"})
     assert answer.status == 403 and "MissingAuthenticationToken" in answer.body
 
@@ -108,19 +125,29 @@ def test_sign_in_works_with_a_third_party_provider(first: Node, tmp_path: Any) -
         grant(first, "payments", "mocked")
         status, checks = check(first)
         assert status == 0 and ("client", "ok") in checks, checks
-        assert sign_in(first, mock, "alice", "mocked").renew().client("sts").get_caller_identity()["Arn"].endswith("/mocked/alice@example.org")
+        assert (
+            sign_in(first, mock, "alice", "mocked")
+            .renew()
+            .client("sts")
+            .get_caller_identity()["Arn"]
+            .endswith("/mocked/alice@example.org")
+        )
 
 
 @pytest.mark.usefixtures("reconfigured")
 @pytest.mark.parametrize("method, flags", [("client_secret_post", []), ("none", ["--public-client"])])
-def test_client_secret_post_and_public_clients_work(first: Node, provider: ScriptedProvider, method: str, flags: list) -> None:
+def test_client_secret_post_and_public_clients_work(
+    first: Node, provider: ScriptedProvider, method: str, flags: list
+) -> None:
     provider.discovery = {"token_endpoint_auth_methods_supported": [method]}
     enable(first, provider, *flags)
     assert check(first)[0] == 0 and sign_in(first, provider, "alice").arn
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_userinfo_adds_groups_only_for_the_same_subject(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_userinfo_adds_groups_only_for_the_same_subject(
+    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+) -> None:
     enable(first, provider, "--userinfo")
     provider.claims = {"groups": None}
     provider.userinfo = {"groups": ["admins"]}
@@ -154,11 +181,17 @@ def test_check_reports_misconfiguration(first: Node, provider: ScriptedProvider,
     (tmp_path / "secret").write_text("wrong")
     enable(first, provider, "--client-secret-file", tmp_path / "secret")
     status, checks = check(first)
-    assert status == 1 and "--client-secret-file" in checks["client", "failed"] and "'profile'" in checks["settings", "warning"], checks
+    assert (
+        status == 1
+        and "--client-secret-file" in checks["client", "failed"]
+        and "'profile'" in checks["settings", "warning"]
+    ), checks
 
 
 @pytest.mark.usefixtures("reconfigured")
-def test_changing_or_disabling_sign_in_ends_sessions(first: Node, provider: ScriptedProvider, browser: Browser, login: Login) -> None:
+def test_changing_or_disabling_sign_in_ends_sessions(
+    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+) -> None:
     def described() -> dict:
         return json.loads(browser.request(f"{first.endpoint}/v1/sign-in").body)
 
@@ -178,7 +211,9 @@ def test_changing_or_disabling_sign_in_ends_sessions(first: Node, provider: Scri
 # -- This test must run last, because it kills one of the shared cluster's nodes.
 
 
-def test_sign_in_survives_losing_the_leader(cluster: Cluster, first: Node, provider: ScriptedProvider, login: Login) -> None:
+def test_sign_in_survives_losing_the_leader(
+    cluster: Cluster, first: Node, provider: ScriptedProvider, login: Login
+) -> None:
     leader, others = cluster.leader_and_others()
     serving = [leader]
     browser = Browser(first, provider, balancer=lambda: serving[0])

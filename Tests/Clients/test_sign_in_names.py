@@ -1,4 +1,5 @@
 """`sign-in end`, `audit search` and `access explain` find a person by any name that the provider sent."""
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -45,7 +46,10 @@ def explain(node: Node, name: str, secret: str):
 
 
 def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, secret: str, name: str, **claims) -> None:
-    login, bystander = (sign_in(node, provider, add_person(provider, **own), role) for own in (claims, {"preferred_username": "bystander"}))
+    login, bystander = (
+        sign_in(node, provider, add_person(provider, **own), role)
+        for own in (claims, {"preferred_username": "bystander"})
+    )
     for session in (login, bystander):
         session.client().get_secret_value(SecretId=secret)
     found = audit.told(node, "audit", "search", "--principal", name, "--action", "GetSecretValue")
@@ -56,21 +60,36 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     (ended,) = audit.told(node, "sign-in", "end", name)
     assert (ended["ended_sessions"], ended["people"]) == (1, [login.arn.rsplit("/", 1)[1]])
     assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
-    assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [REVOKED, "ok"]
+    assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [
+        REVOKED,
+        "ok",
+    ]
 
 
-@pytest.mark.parametrize("name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")])
-def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(first, provider, role, secret_name, name_claim, name):
+@pytest.mark.parametrize(
+    "name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")]
+)
+def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(
+    first, provider, role, secret_name, name_claim, name
+):
     name_claim("preferred_username")
     assert_found_and_ended(first, provider, role, secret_name, name, preferred_username=name)
 
 
-@pytest.mark.parametrize("name, claims", [
-    ("dave@example.org", {"email": "Dave@example.org"}),
-    pytest.param("o'neil@example.org", {"email": "o'neil@example.org", "email_verified": True}, marks=LONG),
-    pytest.param("erin@example.org", {"email": "erin@example.org", "email_verified": False}, marks=LONG),
-    pytest.param("fay@corp.example", {"email": "f.g@example.org", "email_verified": True, "upn": "fay@corp.example"}, marks=LONG),
-], ids=["no email_verified", "apostrophe", "unverified", "upn"])
+@pytest.mark.parametrize(
+    "name, claims",
+    [
+        ("dave@example.org", {"email": "Dave@example.org"}),
+        pytest.param("o'neil@example.org", {"email": "o'neil@example.org", "email_verified": True}, marks=LONG),
+        pytest.param("erin@example.org", {"email": "erin@example.org", "email_verified": False}, marks=LONG),
+        pytest.param(
+            "fay@corp.example",
+            {"email": "f.g@example.org", "email_verified": True, "upn": "fay@corp.example"},
+            marks=LONG,
+        ),
+    ],
+    ids=["no email_verified", "apostrophe", "unverified", "upn"],
+)
 def test_person_is_found_by_a_name_other_than_the_session_name(first, provider, role, secret_name, name, claims):
     assert_found_and_ended(first, provider, role, secret_name, name, **claims)
 
@@ -84,8 +103,13 @@ def test_unverified_email_cannot_impersonate_a_colleague(first, provider, role, 
     guarded = first.client().create_secret(Name=new_name(), SecretString="x")["Name"]
     deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
     for key in ("aws:SourceIdentity", f"{provider.host}:email"):
-        first.client().put_resource_policy(SecretId=guarded, ResourcePolicy=policy({**deny, "Condition": {"StringNotEquals": {key: address}}}))
-        assert [outcome(login.client().get_secret_value, SecretId=guarded) for login in (carol, other)] == ["ok", "AccessDeniedException"]
+        first.client().put_resource_policy(
+            SecretId=guarded, ResourcePolicy=policy({**deny, "Condition": {"StringNotEquals": {key: address}}})
+        )
+        assert [outcome(login.client().get_secret_value, SecretId=guarded) for login in (carol, other)] == [
+            "ok",
+            "AccessDeniedException",
+        ]
     assert json.loads(explain(first, address, guarded).stdout)["decision"] == "allowed"
     assert audit.told(first, "sign-in", "end", address)[0]["ended_sessions"] == 2
 
@@ -105,13 +129,25 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, ro
     laptop = first.client_environment()
     login = sign_in(first, provider, add_person(provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
-    assert missed.returncode == 0 and "Warning: no session was ended" in missed.stderr and f"Did you mean {address}?" in missed.stdout, missed
+    assert (
+        missed.returncode == 0
+        and "Warning: no session was ended" in missed.stderr
+        and f"Did you mean {address}?" in missed.stdout
+    ), missed
     assert outcome(login.client().list_secrets) == "ok"
     done = conclave("sign-in", "end", address, **laptop)
-    assert done.returncode == 0 and "Ended 1 session" in done.stdout and "other accounts" in done.stderr and "Warning" not in done.stderr, done
+    assert (
+        done.returncode == 0
+        and "Ended 1 session" in done.stdout
+        and "other accounts" in done.stderr
+        and "Warning" not in done.stderr
+    ), done
     assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
     again = conclave("sign-in", "end", address, "--data-dir", first.data, "--format", "json")
-    assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (0, 0) and "Warning: no session was ended" in again.stderr
+    assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (
+        0,
+        0,
+    ) and "Warning: no session was ended" in again.stderr
 
 
 @LONG
@@ -121,12 +157,18 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, pr
     user = new_name("user-")
     iam.create_user(UserName=user)
     key = iam.create_access_key(UserName=user)["AccessKey"]
-    laptop = {**first.client_environment(), "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
+    laptop = {
+        **first.client_environment(),
+        "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
+    }
     assert "conclave:EndSignInSessions" in refusal(conclave("sign-in", "end", "Lee Chen", **laptop))
     assert {outcome(login.client().list_secrets) for login in logins} == {"ok"}
     allow = {"Effect": "Allow", "Action": "conclave:EndSignInSessions", "Resource": "*"}
     iam.put_user_policy(UserName=user, PolicyName="end", PolicyDocument=policy(allow))
-    assert json.loads(conclave("sign-in", "end", "lee chen", "--format", "json", **laptop).stdout)["ended_sessions"] == 2
+    assert (
+        json.loads(conclave("sign-in", "end", "lee chen", "--format", "json", **laptop).stdout)["ended_sessions"] == 2
+    )
     assert {outcome(login.client().list_secrets) for login in logins} == {REVOKED}
 
 

@@ -1,6 +1,7 @@
 """Sign-in with large teams, with the token formats and client registrations of common providers, and with provider
 errors.
 """
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -59,8 +60,22 @@ def is_admitted(node: Node, provider: ScriptedProvider, role: str, address: str)
 
 def run_enable(node: Node, provider: ScriptedProvider, *more: object):
     return conclave(
-        "sign-in", "enable", "--data-dir", node.data, "--issuer", provider.url, "--client-id", provider.client_id, "--client-secret-file",
-        provider.secret_file, "--public-url", node.endpoint, "--ca-file", provider.ca_file, *more)
+        "sign-in",
+        "enable",
+        "--data-dir",
+        node.data,
+        "--issuer",
+        provider.url,
+        "--client-id",
+        provider.client_id,
+        "--client-secret-file",
+        provider.secret_file,
+        "--public-url",
+        node.endpoint,
+        "--ca-file",
+        provider.ca_file,
+        *more,
+    )
 
 
 # -- Grants
@@ -73,7 +88,11 @@ def test_revoking_one_of_many_grants_keeps_the_others(first, provider, count):
     for address in addresses:
         administer(first, "grant", "--email", address, "--role", role)
     administer(first, "revoke", "--email", addresses[4], "--role", role)
-    granted = [address for statement in trust_statements(first, role) for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]]
+    granted = [
+        address
+        for statement in trust_statements(first, role)
+        for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]
+    ]
     assert granted == addresses[:4] + addresses[5:]
     assert [is_admitted(first, provider, role, addresses[index]) for index in (0, 4, -1)] == [True, False, True]
 
@@ -101,18 +120,30 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
     enable(first, provider, "--userinfo")
     groups = [f"acme/{number:041}" for number in range(250)]
     developer = "https://gitlab.org/claims/groups/developer"
-    provider.userinfo = {"groups": groups, "groups_direct": groups[:-1], developer: groups[:-2], "projects": groups + groups[:50]}
+    provider.userinfo = {
+        "groups": groups,
+        "groups_direct": groups[:-1],
+        developer: groups[:-2],
+        "projects": groups + groups[:50],
+    }
     role = create_role(first, provider)
     sub = add_person(provider)
     # The largest claim is kept, because a trust policy refers to it.
-    condition = {"Bool": {"conclave:SignIn": "true"}, "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]}}
+    condition = {
+        "Bool": {"conclave:SignIn": "true"},
+        "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]},
+    }
     first.client(service="iam").update_assume_role_policy(
-        RoleName=role.rsplit("/", 1)[1], PolicyDocument=policy(trust_statement(provider, condition)))
+        RoleName=role.rsplit("/", 1)[1], PolicyDocument=policy(trust_statement(provider, condition))
+    )
     client = sign_in(first, provider, sub, role).client()
     secret = first.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
     for claim, value, expected in [
-        ("groups", "other", "ok"), ("projects", "other", "ok"), ("groups", groups[-1], "AccessDeniedException"),
-        ("groups_direct", groups[0], "AccessDeniedException"), ("groups_direct", "other", "AccessDeniedException"),
+        ("groups", "other", "ok"),
+        ("projects", "other", "ok"),
+        ("groups", groups[-1], "AccessDeniedException"),
+        ("groups_direct", groups[0], "AccessDeniedException"),
+        ("groups_direct", "other", "AccessDeniedException"),
     ]:
         deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
         deny["Condition"] = {"ForAnyValue:StringEquals": {f"{provider.host}:{claim}": value}}
@@ -123,15 +154,27 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
 def test_sign_in_works_with_large_cookies_from_sibling_hosts(first, browser, login):
     browser.cookies.update({f"sibling{number}": "v" * 4000 for number in range(6)})
     assert browser.open(f"{first.endpoint}/console").status == 200
-    assert login.redeem(login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))).arn.endswith("/alice@example.org")
+    assert login.redeem(
+        login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))
+    ).arn.endswith("/alice@example.org")
 
 
 @pytest.mark.usefixtures("reconfigured")
-@pytest.mark.parametrize("claim, claims", [
-    pytest.param("realm_access.roles", {"realm_access": {"roles": ["payments"]}}, id="Keycloak"),
-    pytest.param("urn:zitadel:iam:org:project:roles", {"urn:zitadel:iam:org:project:roles": {"payments": {"1": "a.org"}}}, id="Zitadel", marks=LONG),
-    pytest.param("https://example.org/groups", {"https://example.org/groups": ["payments"]}, id="dots in a name", marks=LONG),
-])
+@pytest.mark.parametrize(
+    "claim, claims",
+    [
+        pytest.param("realm_access.roles", {"realm_access": {"roles": ["payments"]}}, id="Keycloak"),
+        pytest.param(
+            "urn:zitadel:iam:org:project:roles",
+            {"urn:zitadel:iam:org:project:roles": {"payments": {"1": "a.org"}}},
+            id="Zitadel",
+            marks=LONG,
+        ),
+        pytest.param(
+            "https://example.org/groups", {"https://example.org/groups": ["payments"]}, id="dots in a name", marks=LONG
+        ),
+    ],
+)
 def test_groups_are_read_from_nested_and_object_claims(first, provider, claim, claims):
     enable(first, provider, "--groups-claim", claim)
     assert PAYMENTS in role_page(first, provider, add_person(provider, **claims)).roles
@@ -159,7 +202,11 @@ def test_single_signing_key_needs_no_kid(first, provider):
     assert PAYMENTS in role_page(first, provider, "alice").roles
 
 
-@pytest.mark.parametrize("behaviour", [{"registered_method": "client_secret_post"}, {"decodes_basic": False}], ids=["post", "Basic not decoded"])
+@pytest.mark.parametrize(
+    "behaviour",
+    [{"registered_method": "client_secret_post"}, {"decodes_basic": False}],
+    ids=["post", "Basic not decoded"],
+)
 def test_client_authentication_adapts_to_the_provider(first, provider, behaviour):
     if "registered_method" in behaviour:
         provider.discovery = {"token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"]}
@@ -194,7 +241,9 @@ def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
     # Logging is rate-limited per reason, so use a fresh node that has not yet refused a code.
     node = make_node().start()
     enable(node, provider)
-    provider.faults["/token"] = lambda: json_reply({"error": "invalid_grant", "error_description": "private text", "error_codes": [53003]}, 400)
+    provider.faults["/token"] = lambda: json_reply(
+        {"error": "invalid_grant", "error_description": "private text", "error_codes": [53003]}, 400
+    )
     assert_refused(role_page(node, provider, "alice"), 400, "a rule of the provider")
     wait_for(lambda: "invalid_grant, error_codes 53003" in node.log.read_text(), 10, "the log line")
     assert "private text" not in node.log.read_text()
@@ -203,13 +252,20 @@ def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
 def test_failing_sign_ins_are_a_finding_until_one_succeeds(first, provider, browser):
     assert role_page(first, provider, "alice").roles
     for _ in range(3):
-        assert browser.request(with_query(browser.callback_url(Login(first).url(), "alice"), code="invented")).status == 400
+        assert (
+            browser.request(with_query(browser.callback_url(Login(first).url(), "alice"), code="invented")).status
+            == 400
+        )
     assert not shown(first, "sign-in-failing"), "a stranger must not be able to cause the finding"
     provider.faults["/token"] = lambda: json_reply({"error": "invalid_client"}, 401)
     for _ in range(3):
         assert "client id or secret" in role_page(first, provider, "alice").text
     (finding,) = wait_for(lambda: shown(first, "sign-in-failing"), 15, "the finding", every=0.3)
-    assert finding["severity"] == "warning" and "invalid_client" in finding["text"] and "conclave sign-in check" in finding["advice"]
+    assert (
+        finding["severity"] == "warning"
+        and "invalid_client" in finding["text"]
+        and "conclave sign-in check" in finding["advice"]
+    )
     provider.behave()
     assert role_page(first, provider, "alice").roles
     wait_for(lambda: not shown(first, "sign-in-failing"), 15, "the finding to end", every=0.3)
@@ -220,7 +276,10 @@ def test_enable_tests_a_new_client_id_before_it_ends_sessions(first, provider, m
     session = sign_in(first, provider, "alice")
     message = refusal(run_enable(first, provider, "--client-id", "mistyped"))
     assert "sessions are kept" in message and "--force" in message and provider.client_secret not in message
-    assert call(first, "DescribeSignIn")["settings"]["client_id"] == provider.client_id and session.renew().answer["accessToken"]
+    assert (
+        call(first, "DescribeSignIn")["settings"]["client_id"] == provider.client_id
+        and session.renew().answer["accessToken"]
+    )
     with monkeypatch.context() as patch:
         patch.setattr(provider, "client_id", "renamed")
         enable(first, provider)

@@ -1,4 +1,5 @@
 """Sign-in through a real OpenID Connect provider: Vault's."""
+
 from __future__ import annotations
 
 import json
@@ -24,7 +25,10 @@ from test_import_real_vault import Server
 pytestmark = [pytest.mark.about("signin"), pytest.mark.real]
 
 PROVIDER = "identity/oidc/provider/company"
-SCOPES = {"email": '{"email": {{identity.entity.metadata.email}}}', "groups": '{"groups": {{identity.entity.groups.names}}}'}
+SCOPES = {
+    "email": '{"email": {{identity.entity.metadata.email}}}',
+    "groups": '{"groups": {{identity.entity.groups.names}}}',
+}
 
 
 @pytest.fixture
@@ -42,12 +46,20 @@ def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNames
     """Registers Conclave as a client, and returns the provider attributes that `enable` and `Browser` need."""
     for name, template in SCOPES.items():
         vault.call(f"identity/oidc/scope/{name}", {"template": template})
-    vault.call("identity/oidc/client/conclave", {"redirect_uris": [f"{node.endpoint}/v1/callback"], "assignments": ["allow_all"]})
+    vault.call(
+        "identity/oidc/client/conclave",
+        {"redirect_uris": [f"{node.endpoint}/v1/callback"], "assignments": ["allow_all"]},
+    )
     client = vault.call("identity/oidc/client/conclave", method="GET")["data"]
     vault.call(PROVIDER, {"allowed_client_ids": [client["client_id"]], "scopes_supported": list(SCOPES)})
     secret_file.write_text(client["client_secret"])
     return SimpleNamespace(
-        url=f"{vault.url}/v1/{PROVIDER}", host=urlsplit(vault.url).netloc, ca_file=vault.root, client_id=client["client_id"], secret_file=secret_file)
+        url=f"{vault.url}/v1/{PROVIDER}",
+        host=urlsplit(vault.url).netloc,
+        ca_file=vault.root,
+        client_id=client["client_id"],
+        secret_file=secret_file,
+    )
 
 
 def add_person(vault: Server, name: str) -> tuple[str, str]:
@@ -59,7 +71,8 @@ def add_person(vault: Server, name: str) -> tuple[str, str]:
 
 
 def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) -> Login:
-    """Signs in through the API behind Vault's authorization page, because conda-forge's build of Vault has no web UI.
+    """Signs in through the API behind Vault's authorization page, because conda-forge's build of Vault has no
+    web UI.
     """
     browser = Browser(node, provider)
     login = Login(node)
@@ -83,7 +96,12 @@ def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make
 
     enable(node, provider, "--scope", "email", "--scope", "groups", "--name-claim", "email")
     grant(node, "payments", "payments")
-    assert conclave("access", "grant", "--role", "payments", "--read", "payments/*", **node.client_environment()).returncode == 0
+    assert (
+        conclave(
+            "access", "grant", "--role", "payments", "--read", "payments/*", **node.client_environment()
+        ).returncode
+        == 0
+    )
     status, checks = check(node)
     assert status == 0 and {result for _, result in checks} == {"ok"}, checks
     logins = [sign_in(vault, node, provider, token) for token in (anns_token, bobs_token)]
@@ -95,7 +113,13 @@ def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make
 
     assert reads() == ["ok", "ok"]
     condition = {"ForAnyValue:StringEquals": {f"{provider.url.removeprefix('https://')}:groups": "contractors"}}
-    deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*", "Condition": condition}
+    deny = {
+        "Effect": "Deny",
+        "Principal": "*",
+        "Action": "secretsmanager:GetSecretValue",
+        "Resource": "*",
+        "Condition": condition,
+    }
     node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
     assert reads() == ["ok", "AccessDeniedException"]
 

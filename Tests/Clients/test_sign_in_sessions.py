@@ -1,4 +1,5 @@
 """Which roles a person may sign in to, and how sessions end."""
+
 from __future__ import annotations
 
 import json
@@ -115,14 +116,22 @@ def test_manual_quick_start_grants_access_to_one_folder(first, provider, tmp_pat
     """
     screen = (REPOSITORY / "docs/run/sign-in.md").read_text().split("\n- [")[0]
     on_node, as_administrator, as_person = map(textwrap.dedent, re.findall(r"(?:^    .*\n)+", screen, flags=re.M))
-    on_node = on_node.replace("https://login.example.org", provider.url).replace("https://conclave.example.org:8443", first.endpoint)
+    on_node = on_node.replace("https://login.example.org", provider.url).replace(
+        "https://conclave.example.org:8443", first.endpoint
+    )
     on_node = on_node.replace("secret.txt", f"- --ca-file {provider.ca_file} --mfa-amr otp --data-dir {first.data}")
     as_administrator = as_administrator.replace("/etc/conclave/ca.pem", str(first.ca_file))
     environment = first.client_environment()
     environment["PATH"] = f"{Path(executable()).parent}:{environment['PATH']}"
     done = subprocess.run(
-        ["sh", "-ec", on_node + as_administrator], input=provider.secret_file.read_text(), env=environment, cwd=tmp_path, capture_output=True,
-        text=True, timeout=60)
+        ["sh", "-ec", on_node + as_administrator],
+        input=provider.secret_file.read_text(),
+        env=environment,
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode == 0 and provider.client_secret not in done.stdout + done.stderr, done.stderr
 
     laptop = Laptop(tmp_path, first, Browser(first, provider))
@@ -165,9 +174,17 @@ def test_role_chaining_keeps_the_expiry_and_honours_a_deny_on_source_identity(fi
     chain = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"}
     set_trust(first, role, own, chain)
     link = login.client("sts").assume_role(RoleArn=arn, RoleSessionName="one", DurationSeconds=900)["Credentials"]
-    assert as_somebody(first, link, "sts").assume_role(RoleArn=arn, RoleSessionName="two")["Credentials"]["Expiration"] == link["Expiration"]
+    assert (
+        as_somebody(first, link, "sts").assume_role(RoleArn=arn, RoleSessionName="two")["Credentials"]["Expiration"]
+        == link["Expiration"]
+    )
     for name, expected in ((email, "ok"), ("somebody@example.org", "AccessDenied")):
-        deny = {**chain, "Effect": "Deny", "Action": "sts:SetSourceIdentity", "Condition": {"StringNotEquals": {"sts:SourceIdentity": name}}}
+        deny = {
+            **chain,
+            "Effect": "Deny",
+            "Action": "sts:SetSourceIdentity",
+            "Condition": {"StringNotEquals": {"sts:SourceIdentity": name}},
+        }
         set_trust(first, role, own, {**chain, "Action": ["sts:AssumeRole", "sts:SetSourceIdentity"]}, deny)
         assert outcome(login.client("sts").assume_role, RoleArn=arn, RoleSessionName="three") == expected
 
@@ -182,13 +199,21 @@ def test_allow_needs_the_sign_in_condition_key_but_any_deny_applies(first, provi
 
     def with_token() -> str:
         return outcome(
-            first.client(service="sts").assume_role_with_web_identity, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{role}", RoleSessionName="ann",
-            WebIdentityToken=provider.id_token(sub))
+            first.client(service="sts").assume_role_with_web_identity,
+            RoleArn=f"arn:aws:iam::{ACCOUNT}:role/{role}",
+            RoleSessionName="ann",
+            WebIdentityToken=provider.id_token(sub),
+        )
 
     assert (offered_roles(first, provider, sub), with_token()) == ([role], "AccessDenied")
     set_trust(first, role, {**allow, "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": group}}})
     assert (offered_roles(first, provider, sub), with_token()) == ([], "ok")
-    set_trust(first, role, allow, {**allow, "Effect": "Deny", "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": "contractors"}}})
+    set_trust(
+        first,
+        role,
+        allow,
+        {**allow, "Effect": "Deny", "Condition": {"ForAnyValue:StringEquals": {f"{issuer}:groups": "contractors"}}},
+    )
     assert offered_roles(first, provider, sub) == []
 
     set_trust(first, role, {**allow, "Condition": {"Bool": {"conclave:SignIn": "true"}}})
@@ -201,7 +226,10 @@ def test_group_names_may_be_non_ascii(first):
     group = "支払い-é-😀"
     role = grant(first, "--group", group)
     assert group in json.dumps(trust_policy(first, role), ensure_ascii=False)
-    assert json.loads(administer(first, "grant", "--group", group, "--role", role, "--format", "json").stdout)["changed"] is False
+    assert (
+        json.loads(administer(first, "grant", "--group", group, "--role", role, "--format", "json").stdout)["changed"]
+        is False
+    )
     assert administer(first, "revoke", "--group", group, "--role", role).returncode == 0
     assert group not in json.dumps(trust_policy(first, role), ensure_ascii=False)
 
@@ -210,8 +238,13 @@ def test_grant_and_revoke_edit_only_their_statement_and_renewal_reauthorizes(fir
     login, email, role = new_session(first, provider)
     other = {"Effect": "Allow", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:root"}, "Action": "sts:AssumeRole"}
     (own,) = trust_policy(first, role)["Statement"]
-    assert json.loads(administer(first, "grant", "--email", email, "--role", role, "--format", "json").stdout)["changed"] is False
-    assert len(json.loads(administer(first, "grant", "--group", "g", "--role", role, "--print").stdout)["Statement"]) == 2
+    assert (
+        json.loads(administer(first, "grant", "--email", email, "--role", role, "--format", "json").stdout)["changed"]
+        is False
+    )
+    assert (
+        len(json.loads(administer(first, "grant", "--group", "g", "--role", role, "--print").stdout)["Statement"]) == 2
+    )
     assert (try_renew(login), login.answer["expiresIn"]) == ("ok", 900)
 
     assert administer(first, "revoke", "--email", email, "--role", role).returncode == 0
@@ -242,25 +275,48 @@ def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_
     iam.put_role_policy(RoleName="far", PolicyName="all", PolicyDocument=EVERYTHING)
     for client in (first.client(), owner.sm):
         client.create_secret(Name=secret, SecretString="x")
-    assert outcome(login.client("sts").assume_role, RoleArn=far, RoleSessionName="bob", SourceIdentity="bob") == "ValidationError"
+    assert (
+        outcome(login.client("sts").assume_role, RoleArn=far, RoleSessionName="bob", SourceIdentity="bob")
+        == "ValidationError"
+    )
     derived = login.client("sts").assume_role(RoleArn=far, RoleSessionName="somebody-else")["Credentials"]
     clients = [client for node in cluster.nodes for client in (login.client(node=node), as_somebody(node, derived))]
 
     def reads() -> set[str]:
-        return {outcome(client.get_secret_value, SecretId=secret) for client in clients for _ in ("read", "from its plan", "by a known reader")}
+        return {
+            outcome(client.get_secret_value, SecretId=secret)
+            for client in clients
+            for _ in ("read", "from its plan", "by a known reader")
+        }
 
     assert reads() == {"ok"}
     (listed,) = sessions(first, email)
-    assert (listed["person"], listed["role"], listed["second_factor"]) == (email, f"arn:aws:iam::{ACCOUNT}:role/{role}", False)
-    remote = {"AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"]}
-    assert json.loads(conclave("sign-in", "sessions", "--format", "json", **{**first.client_environment(), **remote}).stdout)["sessions"] == []
+    assert (listed["person"], listed["role"], listed["second_factor"]) == (
+        email,
+        f"arn:aws:iam::{ACCOUNT}:role/{role}",
+        False,
+    )
+    remote = {
+        "AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"],
+    }
+    assert (
+        json.loads(
+            conclave("sign-in", "sessions", "--format", "json", **{**first.client_environment(), **remote}).stdout
+        )["sessions"]
+        == []
+    )
 
     choosing = Login(first)
     browser = Browser(first, provider)
     page = browser.role_page(choosing.url(), listed["subject"])
-    assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [{"ended_sessions": 1, "other_regions": [], "people": [email]}]
+    assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [
+        {"ended_sessions": 1, "other_regions": [], "people": [email]}
+    ]
     for client in clients:
-        client.meta.events.register("before-sign", lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale"))
+        client.meta.events.register(
+            "before-sign", lambda request, **_: request.headers.add_header("x-conclave-consistency", "stale")
+        )
     assert reads() == {REVOKED}
     assert outcome(login.client().put_secret_value, SecretId=secret, SecretString="y") == REVOKED
     assert outcome(login.client("sts").assume_role, RoleArn=far, RoleSessionName="again") == "InvalidClientTokenId"
@@ -269,8 +325,13 @@ def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_
         browser.choose(page)
     assert (outcome(bystander.client().get_secret_value, SecretId=secret), try_renew(bystander)) == ("ok", "ok")
 
-    identities = [record["userIdentity"] for record in audit.records(first, "--principal", email, "--action", "GetSecretValue", "--outcome", "ok")]
-    assert len(identities) == 18 and {identity["sessionContext"]["sourceIdentity"] for identity in identities} == {email}
+    identities = [
+        record["userIdentity"]
+        for record in audit.records(first, "--principal", email, "--action", "GetSecretValue", "--outcome", "ok")
+    ]
+    assert len(identities) == 18 and {identity["sessionContext"]["sourceIdentity"] for identity in identities} == {
+        email
+    }
     assert sum(identity["arn"].endswith("/far/somebody-else") for identity in identities) == 9
     assert len(audit.records(first, "--principal", email, "--action", "SignIn", "--outcome", "ok")) == 1
 
@@ -279,8 +340,16 @@ def test_account_ends_sessions_only_in_its_own_roles(cluster, first, provider):
     sub, email = new_person(provider)
     role = grant(first, "--email", email)
     owner = neighbour(first)
-    remote = {"AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"]}
-    assert conclave("sign-in", "grant", "--email", email, "--role", "far", **{**first.client_environment(), **remote}).returncode == 0
+    remote = {
+        "AWS_ACCESS_KEY_ID": owner.credentials["AccessKeyId"],
+        "AWS_SECRET_ACCESS_KEY": owner.credentials["SecretAccessKey"],
+    }
+    assert (
+        conclave(
+            "sign-in", "grant", "--email", email, "--role", "far", **{**first.client_environment(), **remote}
+        ).returncode
+        == 0
+    )
     own = sign_in(first, provider, sub, role)
     foreign = sign_in(first, provider, sub, "far")
     (bystander, _, _) = new_session(first, provider)
@@ -294,7 +363,13 @@ def test_account_ends_sessions_only_in_its_own_roles(cluster, first, provider):
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
     assert call(first, "EndSignInSessions", Subject=sub) == {"EndedSessions": 0}
-    assert sum(f'"person": "{email}"' in json.dumps(record) for record in audit.records(first, "--action", "EndSignInSessions")) == 1
+    assert (
+        sum(
+            f'"person": "{email}"' in json.dumps(record)
+            for record in audit.records(first, "--action", "EndSignInSessions")
+        )
+        == 1
+    )
     assert try_renew(sign_in(first, provider, sub, role)) == "ok"
 
 
@@ -307,14 +382,29 @@ def test_every_audit_record_of_a_session_names_the_person(first, provider):
     login.client("ssm").get_parameter(Name=f"/aws/reference/secretsmanager/{secret}", WithDecryption=True)
     login.client("kms").describe_key(KeyId=key)
     assert outcome(login.client("iam").get_role, RoleName="absent") == "NoSuchEntity"
-    assert outcome(login.client("sts").assume_role, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/absent", RoleSessionName="ab") == "AccessDenied"
+    assert (
+        outcome(login.client("sts").assume_role, RoleArn=f"arn:aws:iam::{ACCOUNT}:role/absent", RoleSessionName="ab")
+        == "AccessDenied"
+    )
     access_key = login.credentials["aws_access_key_id"]
     login.renew().sign_out()
     named = audit.records(first, "--principal", email)
-    actions = {"SignIn", "CreateSecret", "BatchGetSecretValue", "GetParameter", "DescribeKey", "GetRole", "AssumeRole", "RenewSignIn", "SignOut"}
+    actions = {
+        "SignIn",
+        "CreateSecret",
+        "BatchGetSecretValue",
+        "GetParameter",
+        "DescribeKey",
+        "GetRole",
+        "AssumeRole",
+        "RenewSignIn",
+        "SignOut",
+    }
     assert actions <= {record["eventName"] for record in named}
     own = [record for record in audit.records(first) if record["userIdentity"].get("accessKeyId") == access_key]
-    assert len(own) >= 6 and all(record in named and record["userIdentity"]["sessionContext"]["sourceIdentity"] == email for record in own)
+    assert len(own) >= 6 and all(
+        record in named and record["userIdentity"]["sessionContext"]["sourceIdentity"] == email for record in own
+    )
 
 
 def test_policies_can_require_mfa(first, provider):
@@ -322,12 +412,26 @@ def test_policies_can_require_mfa(first, provider):
     secret = new_name()
     role = grant(first, "--group", group)
     first.client().create_secret(Name=secret, SecretString="x")
-    deny = {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"Bool": {"aws:MultiFactorAuthPresent": "false"}}}
+    deny = {
+        "Effect": "Deny",
+        "Action": "*",
+        "Resource": "*",
+        "Condition": {"Bool": {"aws:MultiFactorAuthPresent": "false"}},
+    }
     first.client(service="iam").put_role_policy(RoleName=role, PolicyName="factor", PolicyDocument=policy(deny))
-    logins = [sign_in(first, provider, new_person(provider, groups=[group], amr=[method])[0], role) for method in ("otp", "pwd")]
-    assert [outcome(login.client().get_secret_value, SecretId=secret) for login in logins] == ["ok", "AccessDeniedException"]
+    logins = [
+        sign_in(first, provider, new_person(provider, groups=[group], amr=[method])[0], role)
+        for method in ("otp", "pwd")
+    ]
+    assert [outcome(login.client().get_secret_value, SecretId=secret) for login in logins] == [
+        "ok",
+        "AccessDeniedException",
+    ]
     records = audit.records(first, "--secret", secret, "--action", "GetSecretValue")
-    assert sorted(record["userIdentity"]["sessionContext"]["attributes"]["mfaAuthenticated"] for record in records) == ["false", "true"]
+    assert sorted(record["userIdentity"]["sessionContext"]["attributes"]["mfaAuthenticated"] for record in records) == [
+        "false",
+        "true",
+    ]
 
 
 def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
@@ -337,12 +441,16 @@ def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
     (sub, email) = new_person(provider, groups=[group])
 
     def explain(*more: str) -> dict:
-        return audit.told(first, "access", "explain", "--principal", email, "--action", "sign-in", "--resource", role, *more)[0]
+        return audit.told(
+            first, "access", "explain", "--principal", email, "--action", "sign-in", "--resource", role, *more
+        )[0]
 
     unknown = explain()
     assert unknown["decision"] == "implicit_deny" and ":groups" in unknown["changes"][0]
     given = explain("--context", f"groups={group}")
-    assert given["decision"] == "allowed" and "not known" in unknown["notes"][0] and "not known" not in given["notes"][0]
+    assert (
+        given["decision"] == "allowed" and "not known" in unknown["notes"][0] and "not known" not in given["notes"][0]
+    )
     sign_in(first, provider, sub, role)
     assert explain()["decision"] == "allowed"
     first.client().create_secret(Name=secret, SecretString="x")
@@ -352,19 +460,27 @@ def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
 
 def test_mistyped_issuer_or_name_ends_no_session(first, provider):
     login, email, _ = new_session(first, provider)
-    for issuer, words in [(f"{provider.url}/typo", "status 404; check --issuer"), (f"{provider.url}/", "exactly that as --issuer")]:
+    for issuer, words in [
+        (f"{provider.url}/typo", "status 404; check --issuer"),
+        (f"{provider.url}/", "exactly that as --issuer"),
+    ]:
         with pytest.raises(AssertionError, match=f"{words}.*--force"):
             enable(first, provider, "--issuer", issuer)
     assert [one["issuer"] for one in audit.told(first, "provider", "list")[0]["providers"]] == [provider.url]
     typo = email.replace("example", "exmple")
-    assert audit.told(first, "sign-in", "end", typo) == [{"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}]
+    assert audit.told(first, "sign-in", "end", typo) == [
+        {"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}
+    ]
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first.data).stdout
     assert try_renew(login) == "ok"
 
 
 def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, provider):
     def checked() -> dict:
-        return {(one["name"], one["result"]): one["detail"] for one in json.loads(audit.run(first, "sign-in", "check").stdout)["checks"]}
+        return {
+            (one["name"], one["result"]): one["detail"]
+            for one in json.loads(audit.run(first, "sign-in", "check").stdout)["checks"]
+        }
 
     group = new_name("group-")
     role = grant(first, "--group", group)
@@ -372,8 +488,21 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
     own = trust_policy(first, role)["Statement"]
     try:
         done = conclave(
-            "sign-in", "enable", "--data-dir", first.data, "--issuer", f"{provider.url}/old", "--client-id", "c", "--public-client",
-            "--public-url", first.endpoint, "--ca-file", provider.ca_file, "--force")
+            "sign-in",
+            "enable",
+            "--data-dir",
+            first.data,
+            "--issuer",
+            f"{provider.url}/old",
+            "--client-id",
+            "c",
+            "--public-client",
+            "--public-url",
+            first.endpoint,
+            "--ca-file",
+            provider.ca_file,
+            "--force",
+        )
         assert "conclave sign-in check" in done.stdout and "grants for another issuer" in done.stderr, done.stderr
         checks = checked()
         assert checks["discovery", "failed"].endswith("check --issuer") and ("roles", "ok") not in checks
@@ -381,7 +510,10 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
         (stale,) = trust_policy(first, role)["Statement"]
     finally:
         enable(first, provider, "--mfa-amr", "otp")
-    assert f"role/{role} ({provider.host}/old)" in checked()["roles", "warning"] and offered_roles(first, provider, sub) == []
+    assert (
+        f"role/{role} ({provider.host}/old)" in checked()["roles", "warning"]
+        and offered_roles(first, provider, sub) == []
+    )
     (answer,) = audit.told(first, "access", "explain", "--principal", email, "--action", "SignIn", "--resource", role)
     assert f"{provider.host}/old" in answer["changes"][0]
     grant(first, "--group", group, role=role)
@@ -391,10 +523,17 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
     assert [statement["Effect"] for statement in trust_policy(first, role)["Statement"]] == ["Deny"]
 
 
-@pytest.mark.parametrize("flag, text", [
-    ("--issuer", "http://127.0.0.1:1"), ("--public-url", "https://127.0.0.1:1/path"), ("--client-id", "a b"), ("--session-limit", "25h"),
-    ("--session-limit", "soon"), ("--groups-claim", ""),
-])
+@pytest.mark.parametrize(
+    "flag, text",
+    [
+        ("--issuer", "http://127.0.0.1:1"),
+        ("--public-url", "https://127.0.0.1:1/path"),
+        ("--client-id", "a b"),
+        ("--session-limit", "25h"),
+        ("--session-limit", "soon"),
+        ("--groups-claim", ""),
+    ],
+)
 def test_bad_settings_are_refused_and_change_nothing(first, provider, flag, text):
     flags = {"--issuer": provider.url, "--client-id": "other", "--public-url": first.endpoint, flag: text}
     words = [word for pair in flags.items() for word in pair]
@@ -437,7 +576,11 @@ def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no
             enable(node, provider)
         at_home, email, role = new_session(home, provider)
         sub = sessions(home)[0]["subject"]
-        wait_for(lambda: outcome(away.client(service="iam").get_role_policy, RoleName=role, PolicyName="all") == "ok", ARRIVES_SECONDS, "the role")
+        wait_for(
+            lambda: outcome(away.client(service="iam").get_role_policy, RoleName=role, PolicyName="all") == "ok",
+            ARRIVES_SECONDS,
+            "the role",
+        )
         assert f"on a node of: {AWAY}" in conclave("sign-in", "end", email, "--data-dir", home.data).stdout
         assert try_renew(at_home) == "TOKEN_EXPIRED"
         home.kill()
@@ -445,9 +588,15 @@ def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no
         login = sign_in(away, provider, sub, role)
         assert (outcome(login.renew().client().list_secrets), len(sessions(away))) == ("ok", 1)
         assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", away.data).returncode == 0
-        assert audit.told(away, "sign-in", "end", sub) == [{"ended_sessions": 1, "other_regions": [HOME], "people": [email]}]
+        assert audit.told(away, "sign-in", "end", sub) == [
+            {"ended_sessions": 1, "other_regions": [HOME], "people": [email]}
+        ]
         regions.restore(away, tmp_path / "snapshot")
-        assert (outcome(login.client().list_secrets), try_renew(login), sessions(away)) == (REVOKED, "TOKEN_EXPIRED", [])
+        assert (outcome(login.client().list_secrets), try_renew(login), sessions(away)) == (
+            REVOKED,
+            "TOKEN_EXPIRED",
+            [],
+        )
         assert outcome(sign_in(away, provider, sub, role).client().list_secrets) == "ok"
     finally:
         regions.end()
@@ -460,4 +609,6 @@ def test_enable_is_refused_until_the_upgrade_is_activated(make_node, provider):
     node.binary = executable()
     with pytest.raises(AssertionError, match="conclave cluster upgrade"):
         enable(node.start(same_port=True), provider)
-    assert "upgrade" in refusal(conclave("provider", "allow", provider.url, "--ca-file", provider.ca_file, "--data-dir", node.data))
+    assert "upgrade" in refusal(
+        conclave("provider", "allow", provider.url, "--ca-file", provider.ca_file, "--data-dir", node.data)
+    )

@@ -1,4 +1,5 @@
 """Codes, DPoP proofs and renewals at the token endpoint; rate limits on unauthenticated requests; and audit records."""
+
 # Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
 # ruff: noqa: F811
 from __future__ import annotations
@@ -55,7 +56,10 @@ NODE_COUNT = 3
 
 def test_a_code_needs_its_verifier_and_works_once(cluster: Cluster, login: Login, code: str) -> None:
     for changes in [
-        {"codeVerifier": "v" * 43}, {"codeVerifier": None}, {"clientId": CONSOLE}, {"redirectUri": "http://127.0.0.1:1/oauth/callback"},
+        {"codeVerifier": "v" * 43},
+        {"codeVerifier": None},
+        {"clientId": CONSOLE},
+        {"redirectUri": "http://127.0.0.1:1/oauth/callback"},
         {"grantType": "password"},
     ]:
         assert error_of(login.redeem, code, **changes) == (400, "INVALID_REQUEST")
@@ -79,9 +83,17 @@ def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first: Node, login: Login
     url = f"{first.endpoint}/v1/token"
     thief = Login(first)
     proofs = [
-        "", "a.b.c", login.proof(url, htm="GET"), login.proof("https://other.invalid/v1/token"), login.proof(f"{first.endpoint}/v1/revoke"),
-        login.proof(url, iat=int(time.time()) - 600), login.proof(url, iat=2**63 - 1), login.proof(url, jti=None),
-        login.proof(url, {"typ": "JWT"}), login.proof(url, {"alg": "none"}), thief.proof(url, {"jwk": login.key.jwk}),
+        "",
+        "a.b.c",
+        login.proof(url, htm="GET"),
+        login.proof("https://other.invalid/v1/token"),
+        login.proof(f"{first.endpoint}/v1/revoke"),
+        login.proof(url, iat=int(time.time()) - 600),
+        login.proof(url, iat=2**63 - 1),
+        login.proof(url, jti=None),
+        login.proof(url, {"typ": "JWT"}),
+        login.proof(url, {"alg": "none"}),
+        thief.proof(url, {"jwk": login.key.jwk}),
     ]
     assert error_of(login.redeem, code, proof="") == (400, "INVALID_REQUEST")
     thief.answer = login.redeem(code).answer
@@ -93,7 +105,11 @@ def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first: Node, login: Login
 
 
 def test_another_server_cannot_replay_a_renewal(first: Node, login: Login, code: str) -> None:
-    members = {"clientId": SAME_DEVICE, "grantType": "refresh_token", "refreshToken": login.redeem(code).answer["refreshToken"]}
+    members = {
+        "clientId": SAME_DEVICE,
+        "grantType": "refresh_token",
+        "refreshToken": login.redeem(code).answer["refreshToken"],
+    }
     for host, status in [("other.invalid", 400), (f"localhost:{first.port}", 200)]:
         headers = {"Host": host, "DPoP": login.proof(f"https://{host}/v1/token")}
         assert send(f"{first.endpoint}/v1/token", first.tls_context(), json.dumps(members), headers).status == status
@@ -127,7 +143,12 @@ def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: S
         """Sets the node's clock `minutes` ahead of real time, and returns a proof issued at that time."""
         then = int(time.time()) + minutes * 60
         clock.jump(minutes * 60)
-        wait_for(lambda: parsedate_to_datetime(node.call("GetRandomPassword", {}).headers["date"]).timestamp() >= then, 30, "the jump", every=0.1)
+        wait_for(
+            lambda: parsedate_to_datetime(node.call("GetRandomPassword", {}).headers["date"]).timestamp() >= then,
+            30,
+            "the jump",
+            every=0.1,
+        )
         return client.proof(f"{node.endpoint}/v1/token", iat=then)
 
     assert error_of(login.redeem, code, proof=proof_after(6, login)) == (401, "AUTHCODE_EXPIRED")
@@ -143,7 +164,9 @@ def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: S
 
 
 @LONG
-def test_failed_sign_ins_store_nothing_and_block_nobody(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
+def test_failed_sign_ins_store_nothing_and_block_nobody(
+    cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser
+) -> None:
     assert browser.role_page(Login(first).url(), "alice").roles
     attacker = Browser(first, provider, source=browser.source)
     url = with_query(attacker.callback_url(Login(first).url(), "nobody"), code="invented")
@@ -164,7 +187,9 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(cluster: Cluster, first:
     assert audit.metrics(first)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(429)
 
 
-def test_sign_ins_and_refusals_are_audited_without_tokens(cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser) -> None:
+def test_sign_ins_and_refusals_are_audited_without_tokens(
+    cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser
+) -> None:
     name = new_name("p-")[:20]
     login = Login(first)
     provider.add_person(name, groups=["payments"])
@@ -180,7 +205,22 @@ def test_sign_ins_and_refusals_are_audited_without_tokens(cluster: Cluster, firs
 
     expected = [("SignIn", "AccessDenied"), ("SignIn", None), ("RenewSignIn", None), ("RenewSignIn", "AccessDenied")]
     wait_for(lambda: recorded() == expected, 30, "the person's records", every=0.3)
-    wait_for(lambda: "signin:wrong_state" in json.dumps(audit.records(first, "--action", "UnidentifiedRequests")), 30, "the count", every=0.3)
+    wait_for(
+        lambda: "signin:wrong_state" in json.dumps(audit.records(first, "--action", "UnidentifiedRequests")),
+        30,
+        "the count",
+        every=0.3,
+    )
     kept = json.dumps(audit.records(first)) + "".join(node.log.read_text() for node in cluster.nodes)
-    secrets = [code, login.verifier, login.answer["refreshToken"], provider.client_secret, *browser.cookies.values(), *provider.issued]
-    assert not any(secret in kept for secret in [*secrets, login.credentials["aws_secret_access_key"], login.credentials["aws_session_token"]])
+    secrets = [
+        code,
+        login.verifier,
+        login.answer["refreshToken"],
+        provider.client_secret,
+        *browser.cookies.values(),
+        *provider.issued,
+    ]
+    assert not any(
+        secret in kept
+        for secret in [*secrets, login.credentials["aws_secret_access_key"], login.credentials["aws_session_token"]]
+    )

@@ -1,6 +1,7 @@
 """`conclave status` and its findings on nodes, disks and certificates. Tests cause each fault for real, and clear it by
 following the advice.
 """
+
 from __future__ import annotations
 
 import json
@@ -74,7 +75,9 @@ def stranded(tmp_path_factory):
 def run_in_terminal(*arguments: object, **environment: str) -> str:
     controller, terminal = os.openpty()
     with open(controller, "rb", buffering=0) as screen:
-        subprocess.run([executable(), *map(str, arguments)], env=plain_environment(**environment), stdout=terminal, timeout=60)
+        subprocess.run(
+            [executable(), *map(str, arguments)], env=plain_environment(**environment), stdout=terminal, timeout=60
+        )
         os.close(terminal)
         output = b""
         with suppress(OSError):
@@ -95,7 +98,9 @@ def test_new_cluster_under_load_shows_no_warning(cluster):
         load.end()
     assert [line for node in cluster.nodes for line in findings.logged(node) if line["severity"] != "advice"] == []
     shown = conclave("status", "--data-dir", cluster.nodes[0].data)
-    assert shown.returncode == 0 and re.match(r"Cluster \S+, region \S+: 3 of 3 nodes answer, node \d leads\. Nothing is wrong\.\n", shown.stdout)
+    assert shown.returncode == 0 and re.match(
+        r"Cluster \S+, region \S+: 3 of 3 nodes answer, node \d leads\. Nothing is wrong\.\n", shown.stdout
+    )
 
 
 @LONG
@@ -103,13 +108,21 @@ def test_status_uses_colour_only_on_a_terminal(cluster):
     where = ("--data-dir", cluster.nodes[0].data)
     assert "\x1b[32mNothing is wrong\x1b[0m" in run_in_terminal("status", *where, TERM="xterm", NO_COLOR="")
     assert "\x1b[32mleader\x1b[0m" in run_in_terminal("cluster", "status", *where, TERM="xterm", NO_COLOR="")
-    assert "\x1b" not in run_in_terminal("status", *where, TERM="xterm", NO_COLOR="1") + conclave("status", *where, TERM="xterm").stdout
+    assert (
+        "\x1b"
+        not in run_in_terminal("status", *where, TERM="xterm", NO_COLOR="1")
+        + conclave("status", *where, TERM="xterm").stdout
+    )
 
 
 def test_missing_node_and_usage_error_have_distinct_exit_statuses(tmp_path):
     no_node = conclave("status", "--data-dir", tmp_path)
     no_flag = conclave("status")
-    assert (no_node.returncode, no_node.stdout) == (3, "") and "holds no node" in no_node.stderr and "start it" not in no_node.stderr
+    assert (
+        (no_node.returncode, no_node.stdout) == (3, "")
+        and "holds no node" in no_node.stderr
+        and "start it" not in no_node.stderr
+    )
     assert (no_flag.returncode, no_flag.stdout) == (64, "") and "--data-dir" in no_flag.stderr
 
 
@@ -128,7 +141,12 @@ def test_unreachable_node_reports_lag_and_no_leader(stranded):
     cuts.clear()
     first = other.nodes[0]
     third = other.join()
-    wait_for(lambda: (seen := other.status()) and [member.voter for member in seen.members] == [True] * 3, 60, "three voters", every=0.2)
+    wait_for(
+        lambda: (seen := other.status()) and [member.voter for member in seen.members] == [True] * 3,
+        60,
+        "three voters",
+        every=0.2,
+    )
     assert node.stop() == 0
     cuts.append("cut")
     node.start(wait=False)
@@ -147,7 +165,9 @@ def test_hung_node_is_reported_at_once_without_blocking_status(cluster):
     subject = f"node {cluster.number(frozen)}"
     frozen.process.send_signal(signal.SIGSTOP)
     try:
-        assert [(finding["code"], finding["subject"]) for finding in findings.warnings(leader)] == [("node-unreachable", subject)]
+        assert [(finding["code"], finding["subject"]) for finding in findings.warnings(leader)] == [
+            ("node-unreachable", subject)
+        ]
     finally:
         frozen.process.send_signal(signal.SIGCONT)
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
@@ -161,13 +181,20 @@ def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(clust
 
     def status(variables: dict) -> tuple[int, list]:
         done = conclave("status", "--format", "json", **{**leader.client_environment(), **variables})
-        return done.returncode, [(finding["code"], finding["subject"]) for finding in json.loads(done.stdout)["findings"]]
+        return done.returncode, [
+            (finding["code"], finding["subject"]) for finding in json.loads(done.stdout)["findings"]
+        ]
 
     down.kill()
     try:
         wait_for(lambda: findings.shown(leader, "node-unreachable"), 30, "the finding")
         reported = (1, [("node-unreachable", subject)])
-        assert [status({}), *(status(caller.variables) for caller in callers)] == [reported, reported, reported, (0, [])]
+        assert [status({}), *(status(caller.variables) for caller in callers)] == [
+            reported,
+            reported,
+            reported,
+            (0, []),
+        ]
     finally:
         down.start(same_port=True)
     wait_for(lambda: not findings.warnings(leader), 30, "the node to answer again", every=0.5)
@@ -189,7 +216,11 @@ def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     # The caller is not in the cluster's account, so it sees only why its calls are refused and which nodes are down.
     remote = conclave("status", "--format", "json", **first.client_environment())
     assert remote.returncode == 1, remote.stderr
-    assert [finding["code"] for finding in json.loads(remote.stdout)["findings"]] == ["no-majority", "node-sealed", "node-sealed"]
+    assert [finding["code"] for finding in json.loads(remote.stdout)["findings"]] == [
+        "no-majority",
+        "node-sealed",
+        "node-sealed",
+    ]
     wait_for_finding(others[0], "node-sealed", "this node")
     for node, finding in zip(others, sealed):
         follow(finding, node)
@@ -213,11 +244,17 @@ def test_down_node_blocks_key_and_ca_rotation(cluster):
     unreachable = wait_for_finding(leader, "node-unreachable", subject)
     assert set(unreachable) == {"code", "severity", "subject", "since", "text", "advice"}
     assert findings.shown(leaving, "node-unreachable")[0]["since"] == unreachable["since"]
-    assert timedelta() < datetime.now(timezone.utc) - datetime.fromisoformat(unreachable["since"].replace("Z", "+00:00")) < timedelta(minutes=2)
+    assert (
+        timedelta()
+        < datetime.now(timezone.utc) - datetime.fromisoformat(unreachable["since"].replace("Z", "+00:00"))
+        < timedelta(minutes=2)
+    )
     stuck = ["key-rotation-stuck", "authority-rotation-stuck"]
     assert all(subject in wait_for_finding(leader, code)["text"] for code in stuck)
     table = conclave("cluster", "status", "--data-dir", leader.data)
-    assert table.returncode == 1 and re.search(r"findings need attention \(.*node-unreachable.*\)\. Run 'conclave status'", table.stdout)
+    assert table.returncode == 1 and re.search(
+        r"findings need attention \(.*node-unreachable.*\)\. Run 'conclave status'", table.stdout
+    )
 
     down.start(same_port=True)
     for code in ["node-unreachable", *stuck]:
@@ -257,12 +294,16 @@ def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tm
     path, key = authority.issue()
     fresh = x509.load_pem_x509_certificate(path.read_bytes())
     now = datetime.now(timezone.utc)
-    builder = x509.CertificateBuilder(
-        fresh.issuer, fresh.subject, fresh.public_key(), 2, extensions=list(fresh.extensions)
-    ).not_valid_before(now - timedelta(days=80)).not_valid_after(now + timedelta(days=10))
+    builder = (
+        x509.CertificateBuilder(fresh.issuer, fresh.subject, fresh.public_key(), 2, extensions=list(fresh.extensions))
+        .not_valid_before(now - timedelta(days=80))
+        .not_valid_after(now + timedelta(days=10))
+    )
     signer = serialization.load_pem_private_key((tmp_path / "authority.key").read_bytes(), None)
     path.write_bytes(builder.sign(signer, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
-    node = make_node().start(wait=False, options=[*WATCHED, "--tls-certificate-file", str(path), "--tls-key-file", str(key)])
+    node = make_node().start(
+        wait=False, options=[*WATCHED, "--tls-certificate-file", str(path), "--tls-key-file", str(key)]
+    )
     wait_for((node.data / "address").exists, 30, "the node to serve")
 
     assert wait_for_finding(node, "api-certificate-expiring", "node 1")["severity"] == "warning"
@@ -272,7 +313,9 @@ def test_expiring_operator_certificate_is_a_finding_until_replaced(make_node, tm
 
 
 def test_manual_lists_every_finding_code():
-    sources = "".join(path.read_text() for path in (REPOSITORY / "Sources").rglob("*.swift") if "Finding" in path.read_text())
+    sources = "".join(
+        path.read_text() for path in (REPOSITORY / "Sources").rglob("*.swift") if "Finding" in path.read_text()
+    )
     codes = set(re.findall(r'"([a-z]+(?:-[a-z]+)+)",\s+(?:[^,\n"]*\? )?\.(?:critical|warning|advice)\b', sources))
     listed = set(re.findall(r"^\| `([a-z-]+)` \|", (REPOSITORY / "docs/run/status.md").read_text(), re.MULTILINE))
     assert "no-majority" in codes and codes - listed == set()

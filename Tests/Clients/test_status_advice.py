@@ -1,6 +1,7 @@
 """`conclave status` for different callers: advice is safe to paste, and findings are filtered by permission before the
 list is truncated.
 """
+
 from __future__ import annotations
 
 import json
@@ -28,7 +29,9 @@ ADVISED = ("role-open", "parameter-expires-soon")
 
 
 def expiry_policies(days: int) -> str:
-    expiration = parameter_policy("Expiration", Timestamp=(datetime.now(UTC) + timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%SZ"))
+    expiration = parameter_policy(
+        "Expiration", Timestamp=(datetime.now(UTC) + timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%SZ")
+    )
     return json.dumps([expiration, parameter_policy("ExpirationNotification", Before="5", Unit="Days")])
 
 
@@ -46,15 +49,32 @@ def world(tmp_path_factory):
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
         ssm = node.client(service="ssm")
         for index, name in enumerate([*(f"other/{number}" for number in range(25)), "pay/cert"]):
-            node.client().create_secret(Name=name, Tags=[{"Key": "conclave:expires", "Value": f"2020-01-{index + 1:02}"}])
+            node.client().create_secret(
+                Name=name, Tags=[{"Key": "conclave:expires", "Value": f"2020-01-{index + 1:02}"}]
+            )
         put(ssm, PARAMETER, Value="old")
-        put(as_somebody(node, tenant.credentials, "ssm"), PARAMETER, Value="old", Tier="Advanced", Policies=expiry_policies(2))
-        for iam, trusted in ((node.client(service="iam"), ACCOUNT), (as_somebody(node, tenant.credentials, "iam"), "*")):
-            iam.create_role(RoleName="deploy", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": trusted}))
+        put(
+            as_somebody(node, tenant.credentials, "ssm"),
+            PARAMETER,
+            Value="old",
+            Tier="Advanced",
+            Policies=expiry_policies(2),
+        )
+        for iam, trusted in (
+            (node.client(service="iam"), ACCOUNT),
+            (as_somebody(node, tenant.credentials, "iam"), "*"),
+        ):
+            iam.create_role(
+                RoleName="deploy", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": trusted})
+            )
 
         def complete_findings() -> dict | None:
             found = {finding["code"]: finding for finding in findings.status(node)["findings"]}
-            return found if {*ADVISED, "secret-expired"} <= set(found) and found["secret-expired"].get("count") == 6 else None
+            return (
+                found
+                if {*ADVISED, "secret-expired"} <= set(found) and found["secret-expired"].get("count") == 6
+                else None
+            )
 
         local = wait_for(complete_findings, findings.SECONDS, "the findings", every=0.3)
         yield SimpleNamespace(node=node, tenant=tenant, account=tenant.arn.split(":")[4], local=local)
@@ -95,10 +115,16 @@ def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
 
     def paste(key: dict) -> subprocess.CompletedProcess:
         environment = node.client_environment() | {
-            "AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"], "AWS_EC2_METADATA_DISABLED": "true",
-            "HOME": str(tmp_path), "PATH": f"{AWS.parent}:{os.environ['PATH']}"}
-        command = ["sh", "-c", advice[advice.index("aws "):]]
-        return subprocess.run(command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+            "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
+            "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
+            "AWS_EC2_METADATA_DISABLED": "true",
+            "HOME": str(tmp_path),
+            "PATH": f"{AWS.parent}:{os.environ['PATH']}",
+        }
+        command = ["sh", "-c", advice[advice.index("aws ") :]]
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
+        )
 
     before = state(root), state(tenant)
     done = paste(root)
@@ -109,19 +135,27 @@ def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
     wait_for(lambda: not findings.shown(node, code), findings.SECONDS, "the finding to end", every=0.3)
 
 
-@pytest.mark.parametrize(("pattern", "names", "rest"), [
-    ("pay/*", ["pay/cert"], None), ("none/*", [], None), ("other/*", [f"other/{number}" for number in range(20)], 5)])
+@pytest.mark.parametrize(
+    ("pattern", "names", "rest"),
+    [("pay/*", ["pay/cert"], None), ("none/*", [], None), ("other/*", [f"other/{number}" for number in range(20)], 5)],
+)
 def test_findings_are_filtered_by_permission_before_truncation(world, pattern, names, rest):
     node = world.node
-    who = User(node, statement("Allow", "conclave:GetStatus"), statement("Allow", "secretsmanager:DescribeSecret", node.arn(pattern)))
+    who = User(
+        node,
+        statement("Allow", "conclave:GetStatus"),
+        statement("Allow", "secretsmanager:DescribeSecret", node.arn(pattern)),
+    )
     assert expired_secrets(node, who) == (names, rest)
 
 
 def test_count_of_omitted_findings_excludes_denied_secrets(world):
     node = world.node
     who = User(
-        node, statement("Allow", "conclave:GetStatus secretsmanager:DescribeSecret"),
-        statement("Deny", "secretsmanager:DescribeSecret", node.arn("pay/*")))
+        node,
+        statement("Allow", "conclave:GetStatus secretsmanager:DescribeSecret"),
+        statement("Deny", "secretsmanager:DescribeSecret", node.arn("pay/*")),
+    )
     assert expired_secrets(node, who) == ([f"other/{number}" for number in range(20)], 5)
 
 

@@ -1,6 +1,7 @@
 """AWS Security Token Service (STS) on the API port: caller identity, which Terraform and users query first, and role
 sessions.
 """
+
 from __future__ import annotations
 
 import json
@@ -24,9 +25,17 @@ IDENTITY = {"UserId": ACCOUNT, "Account": ACCOUNT, "Arn": f"arn:aws:iam::{ACCOUN
 
 def client(node: Node, service: str = "sts", **other: Any) -> boto3.client:
     environment = node.client_environment()
-    credentials = {"aws_access_key_id": environment["AWS_ACCESS_KEY_ID"], "aws_secret_access_key": environment["AWS_SECRET_ACCESS_KEY"], **other}
+    credentials = {
+        "aws_access_key_id": environment["AWS_ACCESS_KEY_ID"],
+        "aws_secret_access_key": environment["AWS_SECRET_ACCESS_KEY"],
+        **other,
+    }
     return boto3.client(
-        service, region_name=environment["AWS_DEFAULT_REGION"], endpoint_url=node.endpoint, verify=environment["AWS_CA_BUNDLE"], **credentials
+        service,
+        region_name=environment["AWS_DEFAULT_REGION"],
+        endpoint_url=node.endpoint,
+        verify=environment["AWS_CA_BUNDLE"],
+        **credentials,
     )
 
 
@@ -41,7 +50,11 @@ def test_aws_cli_gets_the_caller_identity(node: Node, tmp_path: Path) -> None:
     environment = {**node.client_environment(), "HOME": str(tmp_path)}
     done = subprocess.run(
         [str(aws), "sts", "get-caller-identity", "--output", "json"],
-        env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
+        env=environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=60,
     )
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout) == IDENTITY
@@ -66,7 +79,9 @@ def test_presigned_get_caller_identity_proves_the_identity(node: Node) -> None:
 
 
 def document(**statement: object) -> str:
-    return json.dumps({"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", **statement}})
+    return json.dumps(
+        {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", **statement}}
+    )
 
 
 def credentials(key: dict) -> dict:
@@ -101,12 +116,16 @@ def test_disabling_or_deleting_a_key_revokes_its_sessions(node: Node, secret: di
     def sessions(key: dict) -> list[dict]:
         sts = client(node, **credentials(key))
         role_session = sts.assume_role(RoleArn=role["Arn"], RoleSessionName="one")["Credentials"]
-        next_session = client(node, **credentials(role_session)).assume_role(RoleArn=role["Arn"], RoleSessionName="two")["Credentials"]
+        next_session = client(node, **credentials(role_session)).assume_role(
+            RoleArn=role["Arn"], RoleSessionName="two"
+        )["Credentials"]
         return [sts.get_session_token()["Credentials"], role_session, next_session]
 
     def read(session: dict) -> str:
         try:
-            return client(node, "secretsmanager", **credentials(session)).get_secret_value(SecretId=secret["ARN"])["SecretString"]
+            return client(node, "secretsmanager", **credentials(session)).get_secret_value(SecretId=secret["ARN"])[
+                "SecretString"
+            ]
         except ClientError as error:
             return error.response["Error"]["Code"]
 
@@ -133,7 +152,10 @@ def test_repeated_bad_signatures_get_the_sts_throttling_error(node: Node) -> Non
 
 @pytest.mark.parametrize(
     ("other", "code"),
-    [({"aws_secret_access_key": "x" * 40}, "SignatureDoesNotMatch"), ({"aws_access_key_id": "AKIAIOSFODNN7EXAMPLE"}, "InvalidClientTokenId")],
+    [
+        ({"aws_secret_access_key": "x" * 40}, "SignatureDoesNotMatch"),
+        ({"aws_access_key_id": "AKIAIOSFODNN7EXAMPLE"}, "InvalidClientTokenId"),
+    ],
 )
 def test_bad_credentials_get_sts_error_codes(node: Node, other: dict, code: str) -> None:
     with pytest.raises(ClientError) as refused:

@@ -1,6 +1,7 @@
 """A response waits for the fsync of its log entry and audit record. Killing a node cannot test this, because the page
 cache survives.
 """
+
 from __future__ import annotations
 
 import pytest
@@ -20,7 +21,9 @@ def test_no_call_succeeds_while_its_sync_fails(make_node, tmp_path, suffix, oper
 
     def status():
         try:
-            return node.call(operation, {"SecretId": "s", "SecretString": new_value(), "ClientRequestToken": new_token()}).status
+            return node.call(
+                operation, {"SecretId": "s", "SecretString": new_value(), "ClientRequestToken": new_token()}
+            ).status
         except (Closed, OSError):
             return "the node stopped"
 

@@ -1,4 +1,5 @@
 """Templates in `conclave render` and in the agent. Each filter's output is checked with a real parser."""
+
 from __future__ import annotations
 
 import base64
@@ -27,20 +28,60 @@ pod = test_agent.pod
 start = test_agent.start
 
 TRICKY_VALUES = [
-    "", " ", " a  b ", "'", "''", '"', "\\", "a\\", "\\n", "a\nb\n", "\r\n", "\t", "$(echo x) `echo y` $HOME ${a} !! * ~ ; & | > #",
-    "no", "null", "~", "0123", "1e3", "1:30", "2001-01-01", "- a", "a: b", "a #b", "&a *a !a %a @a", "\n---\n...\n", "[a]", "{a}", "<<",
-    "a@b:c/d?e=f&g#h%41+ ", "{{secret:other}}", "{{resolve:secretsmanager:other}}", "ä€😀e\u0301", "'\u0301\"\u0301",
-    "\x85 \xa0\u2028 \u2029\ufeff\ufffe\uffff\U0010ffff", "".join(map(chr, range(1, 0x100))), "word " * 400,
+    "",
+    " ",
+    " a  b ",
+    "'",
+    "''",
+    '"',
+    "\\",
+    "a\\",
+    "\\n",
+    "a\nb\n",
+    "\r\n",
+    "\t",
+    "$(echo x) `echo y` $HOME ${a} !! * ~ ; & | > #",
+    "no",
+    "null",
+    "~",
+    "0123",
+    "1e3",
+    "1:30",
+    "2001-01-01",
+    "- a",
+    "a: b",
+    "a #b",
+    "&a *a !a %a @a",
+    "\n---\n...\n",
+    "[a]",
+    "{a}",
+    "<<",
+    "a@b:c/d?e=f&g#h%41+ ",
+    "{{secret:other}}",
+    "{{resolve:secretsmanager:other}}",
+    "ä€😀e\u0301",
+    "'\u0301\"\u0301",
+    "\x85 \xa0\u2028 \u2029\ufeff\ufffe\uffff\U0010ffff",
+    "".join(map(chr, range(1, 0x100))),
+    "word " * 400,
 ]
 Run = Callable[..., subprocess.CompletedProcess]
 
 
 @pytest.fixture
 def conclave(node: Node, tmp_path: Path) -> Run:
-    def run(*words: object, input: bytes = b"", status: int = 0, stdout: int = subprocess.PIPE, **variables: str) -> subprocess.CompletedProcess:
+    def run(
+        *words: object, input: bytes = b"", status: int = 0, stdout: int = subprocess.PIPE, **variables: str
+    ) -> subprocess.CompletedProcess:
         done = subprocess.run(
-            [executable(), *map(str, words)], env={**node.client_environment(), **variables}, cwd=tmp_path, input=input, stdout=stdout,
-            stderr=subprocess.PIPE, timeout=60)
+            [executable(), *map(str, words)],
+            env={**node.client_environment(), **variables},
+            cwd=tmp_path,
+            input=input,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            timeout=60,
+        )
         assert MARKER.encode() not in done.stderr
         assert done.returncode == status, done.stderr
         assert status == 0 or not done.stdout
@@ -54,7 +95,11 @@ def make(sm: Any) -> Callable[[Any], str]:
     """Returns `make(value)`, which creates a secret and returns its name."""
 
     def make(value: Any) -> str:
-        member = {"SecretBinary": value} if isinstance(value, bytes) else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
+        member = (
+            {"SecretBinary": value}
+            if isinstance(value, bytes)
+            else {"SecretString": value if isinstance(value, str) else json.dumps(value)}
+        )
         return sm.create_secret(Name=new_name(), **member)["Name"]
 
     return make
@@ -92,7 +137,9 @@ def test_json_filter_round_trips(filtered):
     assert json.loads(f"[{','.join(filtered('|json', values))}]") == values
 
 
-@pytest.mark.parametrize("loader", [yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)], ids=["python", "libyaml"])
+@pytest.mark.parametrize(
+    "loader", [yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)], ids=["python", "libyaml"]
+)
 def test_yaml_filter_round_trips(filtered, loader):
     values = [*TRICKY_VALUES, "a\0b"]
     text = "".join(f"- block: {one} # comment\n  flow: [{one}, x]\n" for one in filtered("|yaml", values))
@@ -103,7 +150,13 @@ def test_url_filter_round_trips(filtered):
     values = [*TRICKY_VALUES, "a\0b"]
     for value, one in zip(values, filtered("|url", values), strict=True):
         url = urlsplit(f"postgres://app:{one}@db:5432/{one}?password={one}&ssl=1")
-        assert (url.username, unquote(url.password), url.hostname, url.port, unquote(url.path)) == ("app", value, "db", 5432, f"/{value}")
+        assert (url.username, unquote(url.password), url.hostname, url.port, unquote(url.path)) == (
+            "app",
+            value,
+            "db",
+            5432,
+            f"/{value}",
+        )
         assert parse_qs(url.query, keep_blank_values=True) == {"password": [value], "ssl": ["1"]}
 
 
@@ -115,13 +168,19 @@ def test_shell_filter_round_trips(filtered, shell, tmp_path):
 
 
 def test_base64_and_chained_filters_round_trip(filtered):
-    assert [base64.b64decode(one, validate=True).decode() for one in filtered("|base64", TRICKY_VALUES)] == TRICKY_VALUES
-    assert [base64.b64decode(json.loads(one)).decode() for one in filtered(" | base64 | json ", TRICKY_VALUES)] == TRICKY_VALUES
+    assert [
+        base64.b64decode(one, validate=True).decode() for one in filtered("|base64", TRICKY_VALUES)
+    ] == TRICKY_VALUES
+    assert [
+        base64.b64decode(json.loads(one)).decode() for one in filtered(" | base64 | json ", TRICKY_VALUES)
+    ] == TRICKY_VALUES
 
 
 def test_base64_and_url_filters_accept_binary_values(conclave, make):
     value = bytes(range(256))
-    first, second = conclave("render", "-", input=fill("{{secret:NAME|base64}} {{secret:NAME|url}}", make(value))).stdout.split()
+    first, second = conclave(
+        "render", "-", input=fill("{{secret:NAME|base64}} {{secret:NAME|url}}", make(value))
+    ).stdout.split()
     assert base64.b64decode(first) == unquote_to_bytes(second) == value
 
 
@@ -132,9 +191,14 @@ def test_every_reference_form_resolves(conclave, sm, name):
     old = sm.create_secret(Name=name, SecretString='{"user": "old"}')
     sm.put_secret_value(SecretId=name, SecretString='{"user": "new", "port": 5432}')
     cases = {
-        "secret:NAME#port": "5432", "secret:NAME#port|json": '"5432"', " secret: NAME#user ": "new", f"secret:{old['ARN']}#user": "new",
-        f"secret:{old['ARN']}:user:AWSPREVIOUS:": "old", f"secret:NAME:user::{old['VersionId']}": "old",
-        "resolve:secretsmanager:NAME": '{"user": "new", "port": 5432}', "resolve:secretsmanager:NAME:SecretString:user": "new",
+        "secret:NAME#port": "5432",
+        "secret:NAME#port|json": '"5432"',
+        " secret: NAME#user ": "new",
+        f"secret:{old['ARN']}#user": "new",
+        f"secret:{old['ARN']}:user:AWSPREVIOUS:": "old",
+        f"secret:NAME:user::{old['VersionId']}": "old",
+        "resolve:secretsmanager:NAME": '{"user": "new", "port": 5432}',
+        "resolve:secretsmanager:NAME:SecretString:user": "new",
         f"resolve:secretsmanager:{old['ARN']}:SecretString:user:AWSPREVIOUS": "old",
         f"resolve:secretsmanager:NAME:SecretString:user::{old['VersionId']}|shell": "'old'",
     }
@@ -143,7 +207,10 @@ def test_every_reference_form_resolves(conclave, sm, name):
 
 
 def test_other_text_is_unchanged_except_for_a_byte_order_mark(conclave, make):
-    text = '{"a":{"b":{{secret:NAME}}}}\r\n{{ .Values.x }} {{ secret }} {{{secret:NAME}}} {{\\secret:x}} \\{{secret:NAME}} ä {{\r\n'
+    text = (
+        '{"a":{"b":{{secret:NAME}}}}\r\n{{ .Values.x }} {{ secret }} {{{secret:NAME}}} '
+        "{{\\secret:x}} \\{{secret:NAME}} ä {{\r\n"
+    )
     expected = '{"a":{"b":7}}\r\n{{ .Values.x }} {{ secret }} {7} {{secret:x}} \\7 ä {{\r\n'.encode()
     name = make("7")
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
@@ -151,14 +218,23 @@ def test_other_text_is_unchanged_except_for_a_byte_order_mark(conclave, make):
 
 
 MISTAKES = [
-    ("{{secret:NAME\n}}", "x", "not closed"), ("{{secret:NAME} {{secret:NAME}}", "x", "not closed"), ("{{secret:NAME", "x", "not closed"),
-    ("{{secret:}}", "x", "does not begin with the name"), ("{{secret:NAME|xml}}", "x", "no filter 'xml'"),
-    ("{{Secrets:NAME}}", "x", "begins with neither"), ("{{resolve:other:NAME}}", "x", "begins with neither"),
-    ("{{resolve:secretsmanager:NAME:user}}", "x", "needs ':SecretString'"), ("'{{secret:NAME|shell}}'", "x", "adds the quotes itself"),
-    ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"), ("{{secret:NAME/missing}}", "x", "ResourceNotFoundException"),
-    ("{{secret:NAME#a}}", MARKER, "not JSON"), ("{{secret:NAME#a}}", [MARKER], "not an object"),
-    ("{{secret:NAME#a}}", {MARKER: MARKER}, "no member 'a'"), ("{{secret:NAME}}", MARKER.encode() + b"\0", "NUL"),
-    ("{{secret:NAME|shell}}", MARKER.encode() + b"\0", "NUL"), ("{{secret:NAME|json}}", MARKER.encode() + b"\xff", "not UTF-8"),
+    ("{{secret:NAME\n}}", "x", "not closed"),
+    ("{{secret:NAME} {{secret:NAME}}", "x", "not closed"),
+    ("{{secret:NAME", "x", "not closed"),
+    ("{{secret:}}", "x", "does not begin with the name"),
+    ("{{secret:NAME|xml}}", "x", "no filter 'xml'"),
+    ("{{Secrets:NAME}}", "x", "begins with neither"),
+    ("{{resolve:other:NAME}}", "x", "begins with neither"),
+    ("{{resolve:secretsmanager:NAME:user}}", "x", "needs ':SecretString'"),
+    ("'{{secret:NAME|shell}}'", "x", "adds the quotes itself"),
+    ("A={{secret:NAME|shell}}\r\n", "x", "CRLF"),
+    ("{{secret:NAME/missing}}", "x", "ResourceNotFoundException"),
+    ("{{secret:NAME#a}}", MARKER, "not JSON"),
+    ("{{secret:NAME#a}}", [MARKER], "not an object"),
+    ("{{secret:NAME#a}}", {MARKER: MARKER}, "no member 'a'"),
+    ("{{secret:NAME}}", MARKER.encode() + b"\0", "NUL"),
+    ("{{secret:NAME|shell}}", MARKER.encode() + b"\0", "NUL"),
+    ("{{secret:NAME|json}}", MARKER.encode() + b"\xff", "not UTF-8"),
     ("{{secret:NAME}}", MARKER.encode() + b"\xff", "not UTF-8"),
 ]
 
@@ -171,20 +247,33 @@ def test_template_error_names_its_line_and_writes_nothing(conclave, make, text, 
 
 @pytest.mark.real
 def test_output_is_limited_to_16_mib(conclave, make):
-    assert b"larger than 16 MiB" in conclave("render", "-", input=fill("{{secret:NAME|base64}}" * 300, make(bytes(60_000))), status=1).stderr
+    assert (
+        b"larger than 16 MiB"
+        in conclave("render", "-", input=fill("{{secret:NAME|base64}}" * 300, make(bytes(60_000))), status=1).stderr
+    )
 
 
 def test_a_mistyped_name_gets_a_suggestion(conclave, make):
     name = make("x")
-    assert f"Did you mean '{name}'" in conclave("render", "-", input=fill("{{secret:NAMEx}}", name), status=1).stderr.decode()
+    assert (
+        f"Did you mean '{name}'"
+        in conclave("render", "-", input=fill("{{secret:NAMEx}}", name), status=1).stderr.decode()
+    )
 
 
 def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
     arn = "arn:aws:secretsmanager:eu-test-1:123456789012:secret:db-AbCdEf"
     for number, id in enumerate(["db", arn]):
-        cluster.values[id, "AWSCURRENT"] = {"ARN": arn, "VersionId": str(number), "SecretString": json.dumps({"a": number, "b": number})}
+        cluster.values[id, "AWSCURRENT"] = {
+            "ARN": arn,
+            "VersionId": str(number),
+            "SecretString": json.dumps({"a": number, "b": number}),
+        }
     template = fill("{{secret:db#a}} {{secret:db:b:AWSCURRENT:}} {{secret:NAME#b}}", arn)
-    assert conclave("render", "-", input=template, **pod, AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="").stdout == b"0 0 0"
+    assert (
+        conclave("render", "-", input=template, **pod, AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="").stdout
+        == b"0 0 0"
+    )
     assert cluster.reads == ["db", arn]
 
 
@@ -197,12 +286,17 @@ def test_output_file_is_private_and_unchanged_after_a_failure(conclave, secret, 
     assert not conclave("render", "t", "-o", "out").stdout
     assert out.read_text() == f"{value}\n" and stat.S_IMODE(out.stat().st_mode) == 0o400
     used = [{"name": secret["Name"], "arn": secret["ARN"], "version_id": secret["VersionId"]}]
-    assert json.loads(conclave("render", "t", "-o", "out", "--mode", "0440", "--format", "json").stdout) == {"path": "out", "secrets": used}
+    assert json.loads(conclave("render", "t", "-o", "out", "--mode", "0440", "--format", "json").stdout) == {
+        "path": "out",
+        "secrets": used,
+    }
     assert stat.S_IMODE(out.stat().st_mode) == 0o440
     assert json.loads(conclave("render", "t", "--format", "json").stdout) == {"text": f"{value}\n", "secrets": used}
 
     assert b"are the same file" in conclave("render", "t", "-o", "./t", status=1).stderr
-    conclave("render", "-", "-o", "out", input=fill("{{secret:NAME}} {{secret:NAME/missing}}", secret["Name"]), status=1)
+    conclave(
+        "render", "-", "-o", "out", input=fill("{{secret:NAME}} {{secret:NAME/missing}}", secret["Name"]), status=1
+    )
     assert out.read_text() == f"{value}\n" and sorted(path.name for path in tmp_path.iterdir()) == ["out", "t"]
 
 
@@ -225,14 +319,26 @@ def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tm
     name = make({"user": "a", "password": "pl41n-a"})
     other = make("pl41n")
     arn = sm.describe_secret(SecretId=name)["ARN"]
-    template, result, user, password, reloads = (tmp_path / file for file in ("template", "result", "user", "password", "told"))
+    template, result, user, password, reloads = (
+        tmp_path / file for file in ("template", "result", "user", "password", "told")
+    )
     template.write_bytes(fill("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
-    (tmp_path / "agent.yaml").write_text(json.dumps({
-        "secrets": [{"name": arn, "member": "user", "path": str(user)}, {"name": other, "path": f"{tmp_path}/other"}],
-        "templates": [{"template": str(template), "path": str(result), "mode": "0440"}],
-        "refresh-seconds": 3600, "reload-command": f"echo $(cat {user}) $(cat {password}) >> {reloads}",
-    }))
-    agent = start(node.client_environment(), "--config", f"{tmp_path}/agent.yaml", "--secret", f"{name}#password={password}")
+    (tmp_path / "agent.yaml").write_text(
+        json.dumps(
+            {
+                "secrets": [
+                    {"name": arn, "member": "user", "path": str(user)},
+                    {"name": other, "path": f"{tmp_path}/other"},
+                ],
+                "templates": [{"template": str(template), "path": str(result), "mode": "0440"}],
+                "refresh-seconds": 3600,
+                "reload-command": f"echo $(cat {user}) $(cat {password}) >> {reloads}",
+            }
+        )
+    )
+    agent = start(
+        node.client_environment(), "--config", f"{tmp_path}/agent.yaml", "--secret", f"{name}#password={password}"
+    )
     wait_for_text(reloads, "a pl41n-a\n")
     assert result.read_text() == 'a:"pl41n-a"' and stat.S_IMODE(result.stat().st_mode) == 0o440
 
@@ -290,7 +396,9 @@ def test_once_writes_all_files_or_none(conclave, make, tmp_path):
     (tmp_path / "t").write_bytes(fill("{{secret:NAME#password|shell}}", name))
     once = ("agent", "--once", "--template", "t=result", "--secret", f"{name}#password=password")
     for more, cause in [
-        (f"{name}/missing=x", "ResourceNotFoundException"), (f"{name}#user=x", "no member 'user'"), (f"{name}=no/x", "no directory"),
+        (f"{name}/missing=x", "ResourceNotFoundException"),
+        (f"{name}#user=x", "no member 'user'"),
+        (f"{name}=no/x", "no directory"),
         (f"{name}=t", "are the same file"),
     ]:
         assert cause in conclave(*once, "--secret", more, status=1).stderr.decode()

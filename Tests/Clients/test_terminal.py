@@ -1,4 +1,5 @@
 """Commands escape control characters in user-supplied text before they print it."""
+
 from __future__ import annotations
 
 import json
@@ -19,7 +20,9 @@ CONTROL_TEXT = "\x1b[2J\x1b]0;title\x07\x9b\u202e\u2028\U000e0041\r\nFORGED"
 
 def assert_escaped(done):
     text = done.stdout + done.stderr
-    assert not [letter for letter in text if letter != "\n" and unicodedata.category(letter) in ("Cc", "Cf", "Zl", "Zp")]
+    assert not [
+        letter for letter in text if letter != "\n" and unicodedata.category(letter) in ("Cc", "Cf", "Zl", "Zp")
+    ]
     assert "\\u001b[2J" in text
 
 
@@ -34,7 +37,11 @@ def audited(make_node):
 
 
 def test_rotation_show_escapes_a_version_id(node, sm, secret):
-    sm.rotate_secret(SecretId=secret["ARN"], RotationLambdaARN=functions.register(node), ClientRequestToken=CONTROL_TEXT.ljust(32, "x"))
+    sm.rotate_secret(
+        SecretId=secret["ARN"],
+        RotationLambdaARN=functions.register(node),
+        ClientRequestToken=CONTROL_TEXT.ljust(32, "x"),
+    )
     assert_no_line_is_forged(functions.command(node, "rotation", "show", secret["Name"]))
 
 
@@ -43,8 +50,12 @@ def test_explain_escapes_a_tag_value(own_node):
     client = own_node.client()
     client.create_secret(Name="tagged", Tags=[{"Key": "team", "Value": CONTROL_TEXT}])
     statement = {
-        "Effect": "Allow", "Principal": {"AWS": somebody.arn}, "Action": "secretsmanager:GetSecretValue", "Resource": "*",
-        "Condition": {"StringEquals": {"aws:ResourceTag/team": "red"}}}
+        "Effect": "Allow",
+        "Principal": {"AWS": somebody.arn},
+        "Action": "secretsmanager:GetSecretValue",
+        "Resource": "*",
+        "Condition": {"StringEquals": {"aws:ResourceTag/team": "red"}},
+    }
     client.put_resource_policy(SecretId="tagged", ResourcePolicy=functions.policy(statement))
     query = ["--principal", somebody.arn, "--action", "secretsmanager:GetSecretValue", "--resource", "tagged"]
     assert_no_line_is_forged(conclave("access", "explain", *query, "--data-dir", own_node.data))
@@ -57,7 +68,12 @@ def test_import_escapes_a_rejected_name(node, tmp_path):
 
 
 def test_exported_records_are_one_line_each_and_keep_their_text(audited):
-    assert audited.call("CreateSecret", {"Name": "described", "Description": CONTROL_TEXT, "ClientRequestToken": new_token()}).status == 200
+    assert (
+        audited.call(
+            "CreateSecret", {"Name": "described", "Description": CONTROL_TEXT, "ClientRequestToken": new_token()}
+        ).status
+        == 200
+    )
     done = run(audited, "audit", "export", "--action", "CreateSecret")
     assert_escaped(done)
     [line] = done.stdout.splitlines()

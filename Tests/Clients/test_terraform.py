@@ -3,6 +3,7 @@
 Terraform and the provider come from conda-forge. The tests use the installation folder in CONCLAVE_TERRAFORM, then
 `terraform` on the PATH, and otherwise download both. They never contact a Terraform registry.
 """
+
 from __future__ import annotations
 
 import json
@@ -53,18 +54,29 @@ def terraform_for(node: Node, configuration: str, tmp_path: Path, opentofu: Path
     settings.write_text(f'provider_installation {{\n  filesystem_mirror {{ path = "{folder}/plugins" }}\n}}\n')
     (tmp_path / "work").mkdir()
     # conda-forge installs the provider under Terraform's registry name, which is not OpenTofu's default.
-    text = (CONFIGURATIONS / configuration).read_text().replace('"hashicorp/aws"', '"registry.terraform.io/hashicorp/aws"')
+    text = (
+        (CONFIGURATIONS / configuration).read_text().replace('"hashicorp/aws"', '"registry.terraform.io/hashicorp/aws"')
+    )
     (tmp_path / "work" / configuration).write_text(text)
     environment = {
-        **node.client_environment(), "HOME": str(tmp_path), "AWS_REGION": node.region, "AWS_EC2_METADATA_DISABLED": "true",
-        "TF_CLI_CONFIG_FILE": str(settings), "CHECKPOINT_DISABLE": "1", "TF_CLI_ARGS": "-no-color",
+        **node.client_environment(),
+        "HOME": str(tmp_path),
+        "AWS_REGION": node.region,
+        "AWS_EC2_METADATA_DISABLED": "true",
+        "TF_CLI_CONFIG_FILE": str(settings),
+        "CHECKPOINT_DISABLE": "1",
+        "TF_CLI_ARGS": "-no-color",
     }
 
     def run(*arguments: str, status: int = 0, **variables: Any) -> str:
         done = subprocess.run(
-            [str(folder / "bin" / ("tofu" if opentofu else "terraform")), *arguments], cwd=tmp_path / "work",
+            [str(folder / "bin" / ("tofu" if opentofu else "terraform")), *arguments],
+            cwd=tmp_path / "work",
             env={**environment, **{f"TF_VAR_{name}": str(value) for name, value in variables.items()}},
-            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=300,
         )
         assert done.returncode == status, done.stdout[-4000:] + done.stderr
         return done.stderr if status else done.stdout
@@ -93,7 +105,9 @@ def import_blocks(state: dict) -> tuple[list[str], str]:
 
 @pytest.mark.timeout(900)
 @LONG
-def test_apply_update_import_and_destroy(node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path) -> None:
+def test_apply_update_import_and_destroy(
+    node: Node, sm: Any, terraform: Callable[..., str], name: str, tmp_path: Path
+) -> None:
     name = name.replace("/", "-")
     first = new_value()
     second = new_value()
@@ -110,7 +124,9 @@ def test_apply_update_import_and_destroy(node: Node, sm: Any, terraform: Callabl
     addresses, blocks = import_blocks(json.loads(terraform("show", "-json")))
     terraform("state", "rm", *addresses)
     (tmp_path / "work" / "import.tf").write_text(blocks)
-    assert f"{len(addresses)} imported, 0 added" in terraform("apply", "-auto-approve", name=name, round=2, value=second)
+    assert f"{len(addresses)} imported, 0 added" in terraform(
+        "apply", "-auto-approve", name=name, round=2, value=second
+    )
     terraform("plan", "-detailed-exitcode", name=name, round=2, value=second)
 
     terraform("destroy", "-auto-approve", name=name, round=2, value=second)
@@ -148,6 +164,10 @@ def test_replica_blocks_apply_without_drift(tmp_path: Path, name: str) -> None:
         # Destroy removes the replica and deletes the secret immediately afterwards.
         terraform("destroy", "-auto-approve", name=name, region=AWAY)
         for client in (regions.home.client(), regions.away.client()):
-            wait_for(lambda client=client: not client.list_secrets()["SecretList"], ARRIVES_SECONDS, "the secret to be gone in both regions")
+            wait_for(
+                lambda client=client: not client.list_secrets()["SecretList"],
+                ARRIVES_SECONDS,
+                "the secret to be gone in both regions",
+            )
     finally:
         regions.end()

@@ -1,4 +1,5 @@
 """./Tests/run selects the right tests and reports every skipped test."""
+
 from __future__ import annotations
 
 import subprocess
@@ -28,7 +29,9 @@ def test_input(): pytest.skip("on request: set CORPUS")
 def suite(tmp_path: Path) -> Path:
     folder = tmp_path / "Tests/Suite"
     folder.mkdir(parents=True)
-    (folder / "pytest.ini").write_text(f"[pytest]\npythonpath = '{Path(__file__).parent}'\naddopts = -p support.selection\nabout = kernel\n")
+    (folder / "pytest.ini").write_text(
+        f"[pytest]\npythonpath = '{Path(__file__).parent}'\naddopts = -p support.selection\nabout = kernel\n"
+    )
     (folder / "test_a.py").write_text(SUITE)
     return folder
 
@@ -36,7 +39,9 @@ def suite(tmp_path: Path) -> Path:
 def run(suite: Path, *options: str, **variables: str) -> tuple:
     """Runs the suite, and returns the numbers of passed, failed and skipped tests."""
     environment = plain_environment(PYTEST_DISABLE_PLUGIN_AUTOLOAD="1", **variables)
-    subprocess.run([sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=environment, timeout=60)
+    subprocess.run(
+        [sys.executable, "-m", "pytest", "--junitxml=report", *options], cwd=suite, env=environment, timeout=60
+    )
     return tally.main("pytest", suite / "report", suite)
 
 
@@ -61,10 +66,14 @@ def test_skipping_a_promised_test_fails_in_ci(suite: Path) -> None:
 def test_sample_covers_every_row_and_column_but_not_every_pair() -> None:
     cases = sample([pytest.param(row, column) for row in "abcdef" for column in range(6)], lambda *traits: set(traits))
     kept = [case.values for case in cases if not case.marks]
-    assert len(cases) == 36 and len(kept) < 12 and {trait for values in kept for trait in values} == {*"abcdef", *range(6)}
+    assert (
+        len(cases) == 36 and len(kept) < 12 and {trait for values in kept for trait in values} == {*"abcdef", *range(6)}
+    )
 
 
-def test_lint_finds_promises_without_a_default_test(suite: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lint_finds_promises_without_a_default_test(
+    suite: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.syspath_prepend(REPOSITORY / "Tests")
     import promises
 
@@ -78,6 +87,9 @@ def test_lint_finds_promises_without_a_default_test(suite: Path, tmp_path: Path,
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_text(text)
     assert list(promises.problems(tmp_path)) == [
-        "no row names emergencies.md#a-fire", "no row names `mail`", "the default run has no Suite/test_a.py::test_slow",
-        "the default run has no Suite/test_a.py::test_gone", "'empty' names no test",
+        "no row names emergencies.md#a-fire",
+        "no row names `mail`",
+        "the default run has no Suite/test_a.py::test_slow",
+        "the default run has no Suite/test_a.py::test_gone",
+        "'empty' names no test",
     ]

@@ -1,4 +1,5 @@
 """Three regions with shared accounts: access keys that work in all of them, the AWS CLI, and losing the home region."""
+
 from __future__ import annotations
 
 import contextlib
@@ -56,7 +57,9 @@ def new_reader(node: Node) -> dict:
     iam = node.client(service="iam")
     user = new_name("reader-")
     iam.create_user(UserName=user)
-    policy = iam.create_policy(PolicyName=user, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))["Policy"]
+    policy = iam.create_policy(PolicyName=user, PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))[
+        "Policy"
+    ]
     iam.attach_user_policy(UserName=user, PolicyArn=policy["Arn"])
     return iam.create_access_key(UserName=user)["AccessKey"]
 
@@ -67,7 +70,9 @@ def new_account(node: Node, number: str) -> dict:
 
 
 def account_state(regions: Regions, node: Node, account: str) -> str | None:
-    return next((row["state"] for row in regions.ask(node, "accounts", "show")["accounts"] if row["account"] == account), None)
+    return next(
+        (row["state"] for row in regions.ask(node, "accounts", "show")["accounts"] if row["account"] == account), None
+    )
 
 
 def test_access_key_works_in_replica_regions_until_deleted(regions, name, value):
@@ -83,7 +88,9 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
     assert f"region {HOME} is home" in refusal(conclave("account", "disable", ACCOUNT, "--data-dir", regions.away.data))
     for path in regions.directory.rglob("*"):
         with contextlib.suppress(FileNotFoundError):
-            assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), f"the secret of a key is in {path}"
+            assert not path.is_file() or key["SecretAccessKey"].encode() not in path.read_bytes(), (
+                f"the secret of a key is in {path}"
+            )
     regions.home.client(service="iam").delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
     for node in regions.nodes:
         wait_for_result("UnrecognizedClientException", read, node, key, name)
@@ -129,9 +136,17 @@ def test_largest_user_replicates_and_a_larger_one_is_refused(regions):
 
 
 def test_second_home_region_is_refused(regions):
-    for node, *arguments in ((regions.away, "share", THIRD), (regions.away, "follow", THIRD), (regions.home, "follow", AWAY)):
-        assert f"region '{HOME}' is home" in refusal(conclave("region", "accounts", *arguments, "--data-dir", node.data))
-    assert "no region 'nowhere' is paired" in refusal(conclave("region", "promote", "--from", "nowhere", "--data-dir", regions.away.data))
+    for node, *arguments in (
+        (regions.away, "share", THIRD),
+        (regions.away, "follow", THIRD),
+        (regions.home, "follow", AWAY),
+    ):
+        assert f"region '{HOME}' is home" in refusal(
+            conclave("region", "accounts", *arguments, "--data-dir", node.data)
+        )
+    assert "no region 'nowhere' is paired" in refusal(
+        conclave("region", "promote", "--from", "nowhere", "--data-dir", regions.away.data)
+    )
 
 
 @LONG
@@ -142,20 +157,38 @@ def test_replica_life_cycle_works_with_the_aws_cli(regions, name, value, tmp_pat
         """Runs the AWS CLI, and returns its parsed JSON output, or its stderr if it fails."""
         done = subprocess.run(
             [Path(sys.executable).with_name("aws"), "secretsmanager", *arguments, "--output", "json"],
-            env={**node.client_environment(), "HOME": str(tmp_path)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+            env={**node.client_environment(), "HOME": str(tmp_path)},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
         return done.stderr if done.returncode else json.loads(done.stdout)
 
     def statuses() -> list[str]:
         return [row["Status"] for row in home.client().describe_secret(SecretId=name)["ReplicationStatus"]]
 
     aws(home, "create-secret", "--name", name, "--secret-string", value, "--add-replica-regions", f"Region={AWAY}")
-    aws(home, "replicate-secret-to-regions", "--secret-id", name, "--add-replica-regions", f"Region={THIRD}", "--force-overwrite-replica-secret")
+    aws(
+        home,
+        "replicate-secret-to-regions",
+        "--secret-id",
+        name,
+        "--add-replica-regions",
+        f"Region={THIRD}",
+        "--force-overwrite-replica-secret",
+    )
     wait_for_result(["InSync", "InSync"], statuses)
     assert aws(away, "get-secret-value", "--secret-id", name)["SecretString"] == value
     assert f"still has replica regions [{AWAY}, {THIRD}]" in aws(home, "delete-secret", "--secret-id", name)
     assert THIRD in aws(third, "stop-replication-to-replica", "--secret-id", name)["ARN"]
     wait_for_result(["InSync"], statuses)
-    assert aws(home, "remove-regions-from-replication", "--secret-id", name, "--remove-replica-regions", AWAY)["ReplicationStatus"] == []
+    assert (
+        aws(home, "remove-regions-from-replication", "--secret-id", name, "--remove-replica-regions", AWAY)[
+            "ReplicationStatus"
+        ]
+        == []
+    )
     home.client().delete_secret(SecretId=name)
     assert third.client().get_secret_value(SecretId=name)["SecretString"] == value
 
@@ -166,7 +199,12 @@ def promote_on_a_terminal(node: Node, typed: str) -> subprocess.CompletedProcess
         os.write(keyboard, f"{typed}\n".encode())
         return subprocess.run(
             [executable(), "region", "promote", "--from", HOME, "--data-dir", node.data],
-            env=plain_environment(), stdin=terminal, capture_output=True, text=True, timeout=60)
+            env=plain_environment(),
+            stdin=terminal,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
     finally:
         os.close(keyboard)
         os.close(terminal)
@@ -183,7 +221,11 @@ def test_all_regions_follow_a_promoted_home_region(regions, name, value):
     late = new_reader(home)
 
     refused = promote_on_a_terminal(away, "yes")
-    assert refused.returncode and "still accepts writes" in refused.stdout and f"Region {THIRD} will follow" in refused.stdout
+    assert (
+        refused.returncode
+        and "still accepts writes" in refused.stdout
+        and f"Region {THIRD} will follow" in refused.stdout
+    )
     assert away.client().describe_secret(SecretId=name)["PrimaryRegion"] == HOME
     assert promote_on_a_terminal(away, HOME).returncode == 0
     away.client().put_secret_value(SecretId=name, SecretString="newer")

@@ -1,6 +1,7 @@
 """Trust policy conditions on tokens apply to every claim and every spelling of the issuer. Conditions that can never
 apply are refused.
 """
+
 from __future__ import annotations
 
 from pathlib import Path
@@ -42,14 +43,18 @@ class Issuer:
         self.node = node
         self.signer = signer
         self.name = name or new_host()
-        made = node.client(service="iam").create_open_id_connect_provider(Url=f"https://{self.name}", ClientIDList=["sts.amazonaws.com"])
+        made = node.client(service="iam").create_open_id_connect_provider(
+            Url=f"https://{self.name}", ClientIDList=["sts.amazonaws.com"]
+        )
         self.arn = made["OpenIDConnectProviderArn"]
         done = conclave("access", "provider-keys", self.arn, signer.key_set, "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
 
     def assume(self, role: str, **claims: Any) -> dict:
         token = self.signer.token(**{"iss": f"https://{self.name}", "sub": "app", **claims})
-        return self.node.client(service="sts").assume_role_with_web_identity(RoleArn=role, RoleSessionName="job", WebIdentityToken=token)
+        return self.node.client(service="sts").assume_role_with_web_identity(
+            RoleArn=role, RoleSessionName="job", WebIdentityToken=token
+        )
 
     def answer(self, role: str, **claims: Any) -> str:
         return outcome(lambda: self.assume(role, **claims))
@@ -65,28 +70,38 @@ def new_host() -> str:
 
 
 def statement(effect: str, provider: str, condition: dict | None = None) -> dict:
-    return {"Effect": effect, "Action": ASSUME_ACTION, "Principal": "*" if provider == "*" else {"Federated": provider}, "Condition": condition or {}}
+    return {
+        "Effect": effect,
+        "Action": ASSUME_ACTION,
+        "Principal": "*" if provider == "*" else {"Federated": provider},
+        "Condition": condition or {},
+    }
 
 
 def new_role(node: Node, *statements: dict) -> str:
-    return node.client(service="iam").create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy(*statements))["Role"]["Arn"]
+    return node.client(service="iam").create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy(*statements))[
+        "Role"
+    ]["Arn"]
 
 
 # ---------------------------------------------------------------- claims
 
 
-@pytest.mark.parametrize(("operator", "claim", "value", "meeting", "failing"), [
-    ("StringEquals", "actor", "dependabot[bot]", "dependabot[bot]", "ann"),
-    ("StringLike", "ref", "refs/heads/feature*", "refs/heads/feature-1", "refs/heads/main"),
-    ("StringNotEquals", "ref", "refs/heads/dev", "refs/heads/main", "refs/heads/dev"),
-    ("ForAllValues:StringEquals", "ref", "refs/heads/main", "refs/heads/main", "refs/heads/dev"),
-    ("StringEquals", "ref_protected", "false", False, True),
-    ("Bool", "emailVerified", "true", True, False),
-    ("StringEquals", "repository_id", "74", 74, "75"),
-    ("NumericLessThan", "run_attempt", "2", 1, 2),
-    ("ForAnyValue:StringEquals", "teams", "7", ["red", 7, True], ["red"]),
-    ("StringEquals", "https://example.org/tier", "gold", "gold", "tin"),
-])
+@pytest.mark.parametrize(
+    ("operator", "claim", "value", "meeting", "failing"),
+    [
+        ("StringEquals", "actor", "dependabot[bot]", "dependabot[bot]", "ann"),
+        ("StringLike", "ref", "refs/heads/feature*", "refs/heads/feature-1", "refs/heads/main"),
+        ("StringNotEquals", "ref", "refs/heads/dev", "refs/heads/main", "refs/heads/dev"),
+        ("ForAllValues:StringEquals", "ref", "refs/heads/main", "refs/heads/main", "refs/heads/dev"),
+        ("StringEquals", "ref_protected", "false", False, True),
+        ("Bool", "emailVerified", "true", True, False),
+        ("StringEquals", "repository_id", "74", 74, "75"),
+        ("NumericLessThan", "run_attempt", "2", 1, 2),
+        ("ForAnyValue:StringEquals", "teams", "7", ["red", 7, True], ["red"]),
+        ("StringEquals", "https://example.org/tier", "gold", "gold", "tin"),
+    ],
+)
 def test_a_condition_on_any_claim_allows_and_denies(node, issuer, operator, claim, value, meeting, failing):
     condition = {operator: {f"{issuer.name}:{claim}": value}}
     allowing = new_role(node, statement("Allow", issuer.arn, condition))
@@ -96,19 +111,34 @@ def test_a_condition_on_any_claim_allows_and_denies(node, issuer, operator, clai
 
 
 def test_deny_matches_scalar_and_list_claims(node, issuer):
-    role = new_role(node, statement("Allow", issuer.arn), statement("Deny", issuer.arn, {"StringEquals": {f"{issuer.name}:teams": "guests"}}))
+    role = new_role(
+        node,
+        statement("Allow", issuer.arn),
+        statement("Deny", issuer.arn, {"StringEquals": {f"{issuer.name}:teams": "guests"}}),
+    )
     for teams in ("guests", ["staff", "guests"], [{"id": 1}, "guests"]):
         assert issuer.answer(role, teams=teams) == "AccessDenied"
     assert issuer.answer(role, teams=["staff"]) == "ok"
 
 
 def test_condition_keys_that_aws_adds_are_available(node, issuer):
-    role = new_role(node, statement("Allow", issuer.arn, {
-        "StringEquals": {f"{issuer.name}:oaud": "web", f"{issuer.name}:aud": "sts.amazonaws.com"}, "Bool": {"sts:RoleAuthorizedByIdp": "true"}}))
+    role = new_role(
+        node,
+        statement(
+            "Allow",
+            issuer.arn,
+            {
+                "StringEquals": {f"{issuer.name}:oaud": "web", f"{issuer.name}:aud": "sts.amazonaws.com"},
+                "Bool": {"sts:RoleAuthorizedByIdp": "true"},
+            },
+        ),
+    )
     listed = {"https://aws.amazon.com/roles": [role]}
     assert issuer.answer(role, aud="web", azp="sts.amazonaws.com", **listed) == "ok"
     assert issuer.answer(role, aud="other", azp="sts.amazonaws.com", oaud="web", **listed) == "AccessDenied"
-    unlisted = new_role(node, statement("Allow", issuer.arn), statement("Deny", "*", {"Bool": {"sts:RoleAuthorizedByIdp": "false"}}))
+    unlisted = new_role(
+        node, statement("Allow", issuer.arn), statement("Deny", "*", {"Bool": {"sts:RoleAuthorizedByIdp": "false"}})
+    )
     assert issuer.answer(unlisted) == "AccessDenied"
 
 
@@ -150,7 +180,10 @@ def test_an_issuer_keeps_its_trailing_slash_and_its_port(node, signer, port, pat
     host = new_host()
     issuer = Issuer(node, signer, host + port + path)
     assert issuer.arn == PROVIDERS + issuer.name
-    assert node.client(service="iam").get_open_id_connect_provider(OpenIDConnectProviderArn=issuer.arn)["Url"] == issuer.name
+    assert (
+        node.client(service="iam").get_open_id_connect_provider(OpenIDConnectProviderArn=issuer.arn)["Url"]
+        == issuer.name
+    )
     role = new_role(node, statement("Allow", issuer.arn, {"StringNotEquals": {f"{issuer.name}:sub": "excluded"}}))
     assert [issuer.answer(role), issuer.answer(role, sub="excluded")] == ["ok", "AccessDenied"]
     assert issuer.answer(role, iss=f"https://{host}:1{path}") == "InvalidIdentityToken"
@@ -162,10 +195,15 @@ def test_deny_applies_to_either_issuer_spelling(node, signer, registered, writte
     issuer = Issuer(node, signer, host + registered)
     other = host + written
     for deny in (
-        statement("Deny", PROVIDERS + other), statement("Deny", issuer.arn, {"StringEquals": {f"{other}:sub": "app"}}), statement("Deny", other)
+        statement("Deny", PROVIDERS + other),
+        statement("Deny", issuer.arn, {"StringEquals": {f"{other}:sub": "app"}}),
+        statement("Deny", other),
     ):
         assert issuer.answer(new_role(node, statement("Allow", issuer.arn), deny)) == "AccessDenied"
-    assert issuer.answer(new_role(node, statement("Allow", PROVIDERS + other, {"StringEquals": {f"{other}:sub": "app"}}))) == "ok"
+    assert (
+        issuer.answer(new_role(node, statement("Allow", PROVIDERS + other, {"StringEquals": {f"{other}:sub": "app"}})))
+        == "ok"
+    )
     with refusal("EntityAlreadyExists", status=409):
         node.client(service="iam").create_open_id_connect_provider(Url=f"https://{other}")
 
@@ -175,7 +213,9 @@ def test_deny_on_a_provider_arn_applies_to_either_spelling(node, denied, asked):
     host = new_host()
     admin = user(node, "iam:*")
     deny = {"Effect": "Deny", "Action": "iam:*", "Resource": PROVIDERS + host + denied}
-    node.client(service="iam").put_user_policy(UserName=admin.arn.rpartition("/")[2], PolicyName="not", PolicyDocument=policy(deny))
+    node.client(service="iam").put_user_policy(
+        UserName=admin.arn.rpartition("/")[2], PolicyName="not", PolicyDocument=policy(deny)
+    )
     create = as_somebody(node, admin.credentials, "iam").create_open_id_connect_provider
     assert [outcome(create, Url=f"https://{name}{asked}") for name in (host, new_host())] == ["AccessDenied", "ok"]
 
@@ -192,12 +232,22 @@ def test_identity_policies_match_both_issuer_spellings(node, signer, secret):
         iam.put_role_policy(RoleName=role.split("/")[-1], PolicyName="p", PolicyDocument=document)
 
     for slash in ("", "/"):
-        for key, value in ((f"{issuer.name[:-1]}{slash}:sub", "app"), ("aws:FederatedProvider", issuer.arn[:-1] + slash)):
+        for key, value in (
+            (f"{issuer.name[:-1]}{slash}:sub", "app"),
+            ("aws:FederatedProvider", issuer.arn[:-1] + slash),
+        ):
             deny(Condition={"StringEquals": {key: value}})
-            assert outcome(as_somebody(node, session).get_secret_value, SecretId=secret["ARN"]) == "AccessDeniedException"
+            assert (
+                outcome(as_somebody(node, session).get_secret_value, SecretId=secret["ARN"]) == "AccessDeniedException"
+            )
     deny(Resource=issuer.arn)
     assert outcome(as_somebody(node, session).get_secret_value, SecretId=secret["ARN"]) == "ok"
-    assert outcome(as_somebody(node, session, "iam").delete_open_id_connect_provider, OpenIDConnectProviderArn=issuer.arn[:-1]) == "AccessDenied"
+    assert (
+        outcome(
+            as_somebody(node, session, "iam").delete_open_id_connect_provider, OpenIDConnectProviderArn=issuer.arn[:-1]
+        )
+        == "AccessDenied"
+    )
 
 
 # ---------------------------------------------------------------- public issuers, which anyone can get a token from
@@ -206,19 +256,27 @@ def test_identity_policies_match_both_issuer_spellings(node, signer, secret):
 def test_google_principal_is_its_host_name(node, signer):
     google = Issuer(node, signer, GOOGLE)
     role = new_role(node, statement("Allow", GOOGLE, {"NumericEquals": {f"{GOOGLE}:google/organization_number": "42"}}))
-    assert [google.answer(role, google={"organization_number": number}) for number in (42, 43)] == ["ok", "AccessDenied"]
+    assert [google.answer(role, google={"organization_number": number}) for number in (42, 43)] == [
+        "ok",
+        "AccessDenied",
+    ]
 
 
-@pytest.mark.parametrize(("provider", "condition"), [
-    (PROVIDERS + GITHUB, {}),
-    (PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "*"}}),
-    (PROVIDERS + GITHUB, {"StringEquals": {f"{GITHUB}:aud": "sts.amazonaws.com"}}),
-    (PROVIDERS + GITLAB, {"StringLike": {f"{GITLAB}:sub": "project_path:*"}}),
-    (GOOGLE, {}),
-    ("*", {}),
-])
+@pytest.mark.parametrize(
+    ("provider", "condition"),
+    [
+        (PROVIDERS + GITHUB, {}),
+        (PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "*"}}),
+        (PROVIDERS + GITHUB, {"StringEquals": {f"{GITHUB}:aud": "sts.amazonaws.com"}}),
+        (PROVIDERS + GITLAB, {"StringLike": {f"{GITLAB}:sub": "project_path:*"}}),
+        (GOOGLE, {}),
+        ("*", {}),
+    ],
+)
 def test_trust_policy_for_a_public_issuer_must_restrict_callers(node, provider, condition):
-    name = new_role(node, statement("Allow", PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}})).split("/")[-1]
+    name = new_role(
+        node, statement("Allow", PROVIDERS + GITHUB, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}})
+    ).split("/")[-1]
     unrestricted = statement("Allow", provider, condition)
     expected = ["every token of every provider" if provider == "*" else "which is not scoped to all"]
     with refusal("MalformedPolicyDocument", containing=expected):
@@ -237,13 +295,20 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
     entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
     assert entra.arn == f"{PROVIDERS}sts.example.org/tenant"
     role = new_role(
-        node, statement("Allow", entra.arn), statement("Deny", entra.arn, {"StringEquals": {"sts.example.org/tenant:sub": "one"}}),
-        statement("Deny", entra.arn + "/", {"StringEquals": {"sts.example.org/tenant/:sub": "two"}}))
+        node,
+        statement("Allow", entra.arn),
+        statement("Deny", entra.arn, {"StringEquals": {"sts.example.org/tenant:sub": "one"}}),
+        statement("Deny", entra.arn + "/", {"StringEquals": {"sts.example.org/tenant/:sub": "two"}}),
+    )
     unrestricted = new_role(node, statement("Allow", github.arn))
     dormant = new_role(node, statement("Allow", GOOGLE))
 
     def check(issuer: Issuer) -> None:
-        assert [issuer.answer(role, sub=subject) for subject in ("app", "one", "two")] == ["ok", "AccessDenied", "AccessDenied"]
+        assert [issuer.answer(role, sub=subject) for subject in ("app", "one", "two")] == [
+            "ok",
+            "AccessDenied",
+            "AccessDenied",
+        ]
 
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     assert node.stop() == 0
@@ -251,7 +316,9 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
     iam = node.start(same_port=True).client(service="iam")
     check(entra)
     assert [github.answer(unrestricted), google.answer(dormant)] == ["ok", "AccessDenied"]
-    assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not shown(node, "role-public", dormant)
+    assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not shown(
+        node, "role-public", dormant
+    )
     restricted = policy(statement("Allow", github.arn, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}}))
     iam.update_assume_role_policy(RoleName=unrestricted.split("/")[-1], PolicyDocument=restricted)
     wait_for_no_finding(node, "role-public")
@@ -261,7 +328,11 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
         iam.create_open_id_connect_provider(Url="https://held.example.org:8443")
 
     assert conclave("cluster", "upgrade", "--activate", "--data-dir", node.data).returncode == 0
-    wait_for(lambda: outcome(iam.create_open_id_connect_provider, Url="https://held.example.org:8443") == "ok", START_SECONDS, "the new level")
+    wait_for(
+        lambda: outcome(iam.create_open_id_connect_provider, Url="https://held.example.org:8443") == "ok",
+        START_SECONDS,
+        "the new level",
+    )
     iam.delete_open_id_connect_provider(OpenIDConnectProviderArn=entra.arn + "/")
     again = Issuer(node, signer, entra.name)
     assert again.arn == entra.arn + "/"

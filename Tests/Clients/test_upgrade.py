@@ -1,4 +1,5 @@
 """Rolling upgrades of a cluster under client load. Nodes can be rolled back for as long as the upgrade is held."""
+
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -21,7 +22,9 @@ from support.waiting import wait_for
 pytestmark = pytest.mark.about("kernel")
 
 
-@pytest.fixture(scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"])
+@pytest.fixture(
+    scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"]
+)
 def old(request: pytest.FixtureRequest) -> str:
     return previous(*request.param)
 
@@ -64,14 +67,22 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
     load.goes_on()
     change_release(cluster, first, new, load)
     output = upgrade(first)
-    assert f"is at release {release}" in output and f"Node 2 has release {release}" in output and "Node 1 has" not in output
+    assert (
+        f"is at release {release}" in output
+        and f"Node 2 has release {release}" in output
+        and "Node 1 has" not in output
+    )
     early = conclave("cluster", "upgrade", "--activate", "--data-dir", first.data)
     assert early.returncode == 1 and f"Node 2 has release {release}" in early.stdout
     assert "held" in upgrade(first, "--hold")
     for node in cluster.nodes[1:]:
         change_release(cluster, node, new, load)
     # Every node now runs the new release, so only the hold has kept the leader from activating the upgrade.
-    wait_for(lambda: read_status(first.data)["upgrade_held"], START_SECONDS, "the first node to hear that the upgrade is held")
+    wait_for(
+        lambda: read_status(first.data)["upgrade_held"],
+        START_SECONDS,
+        "the first node to hear that the upgrade is held",
+    )
     assert "--activate" in upgrade(first)
     load.goes_on()
     for node in cluster.nodes:
@@ -84,7 +95,12 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
     findings.wait_for_no_finding(first, "upgrade-held")
     load.goes_on()
     # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
-    wait_for(lambda: all("state_hash" in row for row in read_status(last.data)["nodes"]), START_SECONDS, "each node to hash its state", every=0.2)
+    wait_for(
+        lambda: all("state_hash" in row for row in read_status(last.data)["nodes"]),
+        START_SECONDS,
+        "each node to hash its state",
+        every=0.2,
+    )
     load.end()
     wait_for(lambda: has_one_state(read_status(last.data)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
@@ -109,7 +125,9 @@ def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: C
     wait_for(lambda: read_status(cluster.nodes[0].data)["level"] == LEVEL, START_SECONDS, "the level to rise")
     late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])
     token = cluster.ask(cluster.program.token)
-    late.start(wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token})
+    late.start(
+        wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token}
+    )
     try:
         assert late.process is not None and late.process.wait(START_SECONDS) == 1
         assert "run the same version of conclave on all nodes" in late.log_tail(1)

@@ -1,6 +1,7 @@
 """The built-in rotation function for Valkey and Redis, against real servers: through a node and a runner, and by
 running `conclave-database` directly.
 """
+
 from __future__ import annotations
 
 import json
@@ -58,7 +59,9 @@ class Secret:
         self.node = node
         self.client = node.client()
         self.name = new_name("cache")
-        admin_secret = administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
+        admin_secret = (
+            administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
+        )
         self.client.create_secret(Name=self.name, SecretString=json.dumps(login.but(masterarn=admin_secret)))
         reading = ["--read-secret", admin_secret] if admin_secret else []
         made = command(node, "function", "create", self.name, "--kind", "valkey", "--secret", self.name, *reading)
@@ -81,12 +84,26 @@ class Secret:
         return self.read()
 
 
-def run_step(server: Server, action: str, current: Login, administrator: Login | None, *, fails: bool = False, **more: object) -> str:
+def run_step(
+    server: Server, action: str, current: Login, administrator: Login | None, *, fails: bool = False, **more: object
+) -> str:
     """Runs one rotation step in `conclave-database`, and returns the message that it reports."""
-    request = {"engine": "valkey", "users": "single", "action": action, "current": current, "administrator": administrator, **more}
+    request = {
+        "engine": "valkey",
+        "users": "single",
+        "action": action,
+        "current": current,
+        "administrator": administrator,
+        **more,
+    }
     done = subprocess.run(
-        [Path(executable()).with_name("conclave-database")], input=json.dumps(request), env={"SSL_CERT_FILE": str(server.servers.authority.file)},
-        capture_output=True, text=True, timeout=90)
+        [Path(executable()).with_name("conclave-database")],
+        input=json.dumps(request),
+        env={"SSL_CERT_FILE": str(server.servers.authority.file)},
+        capture_output=True,
+        text=True,
+        timeout=90,
+    )
     has_secret = MARKER in done.stdout + done.stderr or digest(current["password"]) in done.stdout
     assert not has_secret and done.returncode == int(fails), "" if has_secret else done.stdout + done.stderr
     message: str = json.loads(done.stdout)["message"]
@@ -96,7 +113,9 @@ def run_step(server: Server, action: str, current: Login, administrator: Login |
 def rotate(server: Server, current: Login, administrator: Login | None, *earlier: Login) -> Login:
     pending = current.but(password=new_value())
     for action in ("check", "set", "set", "test"):
-        run_step(server, action, current, administrator, versions=earlier, pending=None if action == "check" else pending)
+        run_step(
+            server, action, current, administrator, versions=earlier, pending=None if action == "check" else pending
+        )
     return pending
 
 
@@ -104,7 +123,10 @@ def refusal(server: Server, current: Login, administrator: Login | None) -> str:
     """Checks that the check and setSecret both fail with the same message and change no user. Returns the message."""
     before = server.run("ACL", "LIST")
     message = run_step(server, "check", current, administrator, fails=True)
-    assert run_step(server, "set", current, administrator, fails=True, pending=current.but(password=new_value())) == message
+    assert (
+        run_step(server, "set", current, administrator, fails=True, pending=current.but(password=new_value()))
+        == message
+    )
     assert server.run("ACL", "LIST") == before
     return message
 
@@ -122,7 +144,12 @@ def test_current_and_previous_passwords_work_after_a_restart(conclave: Node, ser
         assert [login for login in logins if server.accepts(login)] == logins[-2:]
         server.refusals()
     assert server.rights(logins[0]) == rights
-    kept = b"".join(path.read_bytes() for folder in (conclave.directory, server.folder) for path in folder.rglob("*") if path.is_file())
+    kept = b"".join(
+        path.read_bytes()
+        for folder in (conclave.directory, server.folder)
+        for path in folder.rglob("*")
+        if path.is_file()
+    )
     assert not [login for login in logins if login["password"].encode() in kept]
 
 
@@ -164,9 +191,12 @@ def test_check_reports_the_cause_of_a_failing_rotation_until_it_is_fixed(conclav
 
 def test_unsuitable_user_is_refused_without_a_login_attempt(server: Server) -> None:
     users = {
-        "has nopass": server.new_user("nopass"), "is off": server.new_user("off"), "has no user": server.login("nobody"),
+        "has nopass": server.new_user("nopass"),
+        "is off": server.new_user("off"),
+        "has no user": server.login("nobody"),
         "does not have the password of AWSCURRENT": server.new_user().but(password=new_value()),
-        "that the secret does not know": server.new_user("#" + digest("another application's"))}
+        "that the secret does not know": server.new_user("#" + digest("another application's")),
+    }
     for words, login in users.items():
         assert words in refusal(server, login, server.administrator)
     assert server.refusals() == []
@@ -177,7 +207,9 @@ def test_each_missing_permission_is_reported_before_a_password_changes(server: S
     for right in ("info", "config|get", "client|list", "acl|getuser", "acl|setuser", "acl|save"):
         administrator = server.new_user(*RIGHTS, "-" + right)
         for action in ("check", "set"):
-            message = run_step(server, action, login, administrator, fails=True, pending=login.but(password=new_value()))
+            message = run_step(
+                server, action, login, administrator, fails=True, pending=login.but(password=new_value())
+            )
             assert message.startswith("Rights failed") and right.upper().replace("|", " ") in message
     assert "Rights failed" in refusal(server, login, None)
     assert server.definition(login)["passwords"] == [digest(login["password"])]
@@ -186,7 +218,9 @@ def test_each_missing_permission_is_reported_before_a_password_changes(server: S
 def test_a_server_that_cannot_save_keeps_its_passwords(server: Server) -> None:
     login = server.new_user()
     server.users.parent.rename(server.folder / "elsewhere")
-    assert "ACL SAVE" in run_step(server, "set", login, server.administrator, fails=True, pending=login.but(password=new_value()))
+    assert "ACL SAVE" in run_step(
+        server, "set", login, server.administrator, fails=True, pending=login.but(password=new_value())
+    )
     assert server.definition(login)["passwords"] == [digest(login["password"])]
 
 
@@ -221,7 +255,9 @@ def test_replicas_must_be_listed_and_receive_the_new_password(servers: Servers) 
     assert "has replicas that are not named" in refusal(primary, login, admin)
     assert "has replicas that are not named" in refusal(primary, login, admin.but(servers=middle.address))
     assert "is a replica of" in refusal(last, login.but(port=last.port), last.administrator)
-    assert "are the same server" in refusal(primary, login, admin.but(servers=f"{middle.address},localhost:{middle.port}"))
+    assert "are the same server" in refusal(
+        primary, login, admin.but(servers=f"{middle.address},localhost:{middle.port}")
+    )
     admin = admin.but(servers=f"{primary.address}, {middle.address},{last.address}")
     assert f"{middle.address} has no user" in refusal(primary, login, admin)
     middle.add(login)
@@ -230,7 +266,9 @@ def test_replicas_must_be_listed_and_receive_the_new_password(servers: Servers) 
     # Simulates a replica that was set up from an outdated ACL file.
     last.add(login, "resetpass", "#" + digest(login["password"]))
     third = rotate(primary, second, admin, login)
-    assert [[each.accepts(one) for one in (login, second, third)] for each in (primary, middle, last)] == [[False, True, True]] * 3
+    assert [[each.accepts(one) for one in (login, second, third)] for each in (primary, middle, last)] == [
+        [False, True, True]
+    ] * 3
     last.stop()
     assert refusal(primary, third, admin).startswith(f"Network failed: the administrator at {last.address}")
 
@@ -239,7 +277,11 @@ def test_every_cluster_node_must_be_listed(servers: Servers) -> None:
     one, other = (servers.start("cluster-enabled yes", tls=False) for _ in range(2))
     one.run("CLUSTER", "MEET", "127.0.0.1", other.port, other.bus)
     ids = [each.run("CLUSTER", "MYID") for each in (one, other)]
-    wait_for(lambda: all(node in each.run("CLUSTER", "NODES") for each in (one, other) for node in ids), 60, "the nodes to meet")
+    wait_for(
+        lambda: all(node in each.run("CLUSTER", "NODES") for each in (one, other) for node in ids),
+        60,
+        "the nodes to meet",
+    )
     login = other.add(one.new_user())
     assert f"the cluster has the node {other.address}" in refusal(one, login, one.administrator)
     new = rotate(one, login, one.administrator.but(servers=other.address))
@@ -253,7 +295,11 @@ def test_stale_entry_of_a_replaced_cluster_node_does_not_block_rotation(servers:
     def meet() -> None:
         one.run("CLUSTER", "MEET", "127.0.0.1", other.port, other.bus)
         ids = [each.run("CLUSTER", "MYID") for each in (one, other)]
-        wait_for(lambda: all(node in each.run("CLUSTER", "NODES") for each in (one, other) for node in ids), 60, "the nodes to meet")
+        wait_for(
+            lambda: all(node in each.run("CLUSTER", "NODES") for each in (one, other) for node in ids),
+            60,
+            "the nodes to meet",
+        )
 
     meet()
     other.stop()
@@ -274,9 +320,15 @@ def test_replication_and_sentinel_users_are_not_rotated(servers: Servers) -> Non
     assert "give replication a user of its own" in refusal(server, login, server.administrator)
     server.run("CONFIG", "SET", "masteruser", "")
     sentinel = servers.start(
-        f"sentinel monitor main 127.0.0.1 {server.port} 1", f"sentinel auth-user main {login['username']}",
-        f'sentinel auth-pass main "{login["password"]}"', tls=False, is_sentinel=True)
-    wait_for(lambda: "name=sentinel-" in server.run("CLIENT", "LIST", "TYPE", "pubsub"), 60, "the Sentinel to subscribe")
+        f"sentinel monitor main 127.0.0.1 {server.port} 1",
+        f"sentinel auth-user main {login['username']}",
+        f'sentinel auth-pass main "{login["password"]}"',
+        tls=False,
+        is_sentinel=True,
+    )
+    wait_for(
+        lambda: "name=sentinel-" in server.run("CLIENT", "LIST", "TYPE", "pubsub"), 60, "the Sentinel to subscribe"
+    )
     assert "a Sentinel logs in" in refusal(server, login, server.administrator)
     assert "is a Sentinel" in run_step(sentinel, "check", sentinel.login("root", servers.root), None, fails=True)
 
@@ -315,12 +367,19 @@ def test_special_characters_in_names_and_passwords_are_not_interpreted(server: S
     assert server.accepts(pending) and not server.accepts(login.but(password="other"))
 
 
-def test_older_runner_reports_that_the_function_is_unknown(own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_older_runner_reports_that_the_function_is_unknown(
+    own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     old = release.previous("--0.8")
     monkeypatch.setattr("support.runner.executable", lambda: old)
     client = own_node.client()
     name = new_name()
     client.create_secret(Name=name, SecretString="{}")
     with running(own_node, tmp_path):
-        version = client.rotate_secret(SecretId=name, RotationLambdaARN=register(own_node, "conclave.valkey"))["VersionId"]
-        assert "This runner has no function 'conclave.valkey'" in wait_for_event(own_node, name, version, "stepFailed")["Detail"]
+        version = client.rotate_secret(SecretId=name, RotationLambdaARN=register(own_node, "conclave.valkey"))[
+            "VersionId"
+        ]
+        assert (
+            "This runner has no function 'conclave.valkey'"
+            in wait_for_event(own_node, name, version, "stepFailed")["Detail"]
+        )

@@ -1,4 +1,5 @@
 """The WatchSecrets API: which changes it reports to which callers, and when its cursors stay valid."""
+
 from __future__ import annotations
 
 import base64
@@ -78,7 +79,9 @@ def watcher_count(node: Node) -> float:
 
 
 def allow(node: Node, who: Identity, *statements: dict) -> None:
-    node.client(service="iam").put_user_policy(UserName=who.arn.split("/")[-1], PolicyName="work", PolicyDocument=policy(*statements))
+    node.client(service="iam").put_user_policy(
+        UserName=who.arn.split("/")[-1], PolicyName="work", PolicyDocument=policy(*statements)
+    )
 
 
 def read_statement(**more: Any) -> dict:
@@ -119,9 +122,15 @@ def test_change_ends_the_long_poll_and_only_that_response_is_audited(home, folde
         second = sm.put_secret_value(SecretId=name, SecretString=value)["VersionId"]
         (change,) = watcher.finish(connection)
         assert (watcher_count(home), metrics(home)["conclave_watch_wakeups_total"]) == (1, wakeups + 1)
-    assert change.pop("ChangedDate") == pytest.approx(sm.describe_secret(SecretId=name)["LastChangedDate"].timestamp(), abs=0.002)
+    assert change.pop("ChangedDate") == pytest.approx(
+        sm.describe_secret(SecretId=name)["LastChangedDate"].timestamp(), abs=0.002
+    )
     assert change == {
-        "ARN": first["ARN"], "Name": name, "VersionId": second, "VersionIdsToStages": {first["VersionId"]: ["AWSPREVIOUS"], second: ["AWSCURRENT"]}}
+        "ARN": first["ARN"],
+        "Name": name,
+        "VersionId": second,
+        "VersionIdsToStages": {first["VersionId"]: ["AWSPREVIOUS"], second: ["AWSCURRENT"]},
+    }
     wait_for(lambda: watcher_count(home) == 0, 30, "the call of a client that has gone to end")
     (record,) = records(home, "--action", "WatchSecrets")
     assert first["ARN"] in json.dumps(record) and record["readOnly"]
@@ -158,7 +167,13 @@ def test_many_changes_are_paginated(home, folder):
 def test_only_readable_secrets_and_versions_are_reported(home, folder):
     sm = home.client()
     reader = user(home)
-    allow(home, reader, read_statement(Condition={"StringEquals": {"aws:ResourceTag/team": "a", "secretsmanager:VersionStage": "AWSCURRENT"}}))
+    allow(
+        home,
+        reader,
+        read_statement(
+            Condition={"StringEquals": {"aws:ResourceTag/team": "a", "secretsmanager:VersionStage": "AWSCURRENT"}}
+        ),
+    )
     watcher = Watcher(home, reader, Prefixes=[folder])
     tags = [{"Key": "team", "Value": "a"}]
     connection = watcher.begin()
@@ -177,7 +192,9 @@ def test_another_account_sees_changes_only_to_shared_secrets(home, folder):
     sm = home.client()
     outsider = neighbour(home)
     key = make_key(home, let(outsider.arn, "kms:Decrypt"))
-    arns = [sm.create_secret(Name=folder + name, SecretString="a", KmsKeyId=key)["ARN"] for name in ("shared", "private")]
+    arns = [
+        sm.create_secret(Name=folder + name, SecretString="a", KmsKeyId=key)["ARN"] for name in ("shared", "private")
+    ]
     sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(let(outsider.arn, READ)))
     watcher = Watcher(home, outsider, SecretIds=arns, Prefixes=[""])
     for arn in arns:
@@ -230,7 +247,9 @@ def test_replica_changes_are_reported_and_cursors_are_per_region(regions, folder
     assert watcher.names() == [name]
     connection = watcher.begin()
     version = sm.put_secret_value(SecretId=name, SecretString="b")["VersionId"]
-    assert [(change["VersionId"], change["ARN"].split(":")[3]) for change in watcher.finish(connection)] == [(version, AWAY)]
+    assert [(change["VersionId"], change["ARN"].split(":")[3]) for change in watcher.finish(connection)] == [
+        (version, AWAY)
+    ]
     connection = watcher.begin()
     sm.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
     assert [change["Deleted"] for change in watcher.finish(connection)] == [True]
@@ -246,7 +265,12 @@ def test_cursors_are_opaque_and_bad_input_is_refused(home):
     elsewhere = f"arn:aws:secretsmanager:{AWAY}:{home.account}:secret:s-AbC123"
     for members in ({"Cursor": "no cursor"}, {"Prefixes": []}, {"SecretIds": [elsewhere]}):
         assert watcher.ask(**members).code == "InvalidParameterException"
-    for members in ({"Prefixes": ["prod/*"]}, {"SecretIds": ["a b"]}, {"SecretIds": ["s"] * 1001}, {"WaitSeconds": 301}):
+    for members in (
+        {"Prefixes": ["prod/*"]},
+        {"SecretIds": ["a b"]},
+        {"SecretIds": ["s"] * 1001},
+        {"WaitSeconds": 301},
+    ):
         assert watcher.ask(**members).code == "ValidationException"
 
 
@@ -262,13 +286,17 @@ def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
 
 
 def test_watchers_have_their_own_limit_and_do_not_delay_shutdown(make_node):
-    node = make_node().start(options=[*WATCHED, "--connections-max", "3", "--watchers-max", "4", "--shutdown-grace-seconds", "60"])
+    node = make_node().start(
+        options=[*WATCHED, "--connections-max", "3", "--watchers-max", "4", "--shutdown-grace-seconds", "60"]
+    )
     watcher = Watcher(node, Prefixes=[""])
     with ExitStack() as stack:
         connections = [stack.enter_context(watcher.begin(300)) for _ in range(4)]
         assert watcher.ask().code == "ThrottlingException"
         for _ in range(2):
-            assert stack.enter_context(node.connect()).exchange(node.sign("GetRandomPassword", {}).render()).status == 200
+            assert (
+                stack.enter_context(node.connect()).exchange(node.sign("GetRandomPassword", {}).render()).status == 200
+            )
         node.process.terminate()
         assert [watcher.take(connection.read_answer()) for connection in connections] == [[]] * 4
     assert node.stop() == 0

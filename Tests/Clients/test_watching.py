@@ -1,4 +1,5 @@
 """The Prometheus alerts and Grafana dashboard in Deploy/watch, checked against a live cluster and with promtool."""
+
 from __future__ import annotations
 
 import json
@@ -46,7 +47,10 @@ def paired_metric_names(directory: Path) -> set:
 
 
 def test_cluster_exports_every_metric_that_alerts_and_dashboard_use(tmp_path: Path) -> None:
-    cluster = Cluster(tmp_path, options=["--ops-listen", "127.0.0.1:0", "--audit", "true", "--audit-syslog", f"127.0.0.1:{free_ports(1)[0]}"])
+    cluster = Cluster(
+        tmp_path,
+        options=["--ops-listen", "127.0.0.1:0", "--audit", "true", "--audit-syslog", f"127.0.0.1:{free_ports(1)[0]}"],
+    )
     try:
         node = cluster.start(2).nodes[0]
 
@@ -58,7 +62,11 @@ def test_cluster_exports_every_metric_that_alerts_and_dashboard_use(tmp_path: Pa
         assert conclave("operator", "snapshot", "schedule", "--every", "1d", "--data-dir", node.data).returncode == 0
         wait_for(lambda: "conclave_snapshot_age_seconds" in names(), 10, "a schedule for snapshots")
         wait_for(lambda: "conclave_findings" in names(), 10, "the advice to add a node")
-        wanted = {name for query in QUERIES + [rule["expr"] for rule in RULES] for name in re.findall(r"\bconclave_\w+", query)}
+        wanted = {
+            name
+            for query in QUERIES + [rule["expr"] for rule in RULES]
+            for name in re.findall(r"\bconclave_\w+", query)
+        }
         assert wanted <= names() | paired_metric_names(tmp_path / "regions")
     finally:
         cluster.end()

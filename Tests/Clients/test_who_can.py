@@ -1,4 +1,5 @@
 """`conclave access who-can` lists exactly the principals whose real calls succeed."""
+
 from __future__ import annotations
 
 import json
@@ -46,7 +47,9 @@ def name(arn):
 
 
 def put_policy(node, who, *statements):
-    node.client(service="iam").put_user_policy(UserName=name(who.arn), PolicyName="work", PolicyDocument=policy(*statements))
+    node.client(service="iam").put_user_policy(
+        UserName=name(who.arn), PolicyName="work", PolicyDocument=policy(*statements)
+    )
 
 
 def secret(node, **members):
@@ -58,7 +61,8 @@ def trusting(who, *actions, **more):
 
 
 class Scene:
-    """A secret encrypted with a KMS key, and one caller of each kind. `shuffle` replaces all policies with random ones.
+    """A secret encrypted with a KMS key, and one caller of each kind. `shuffle` replaces all policies with
+    random ones.
     """
 
     def __init__(self, node):
@@ -73,19 +77,32 @@ class Scene:
         self.other = neighbour(node)
         self.iam.create_group(GroupName=self.name)
         self.iam.add_user_to_group(GroupName=self.name, UserName=name(self.member.arn))
-        self.boundary = self.iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))["Policy"]["Arn"]
+        self.boundary = self.iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))[
+            "Policy"
+        ]["Arn"]
         self.iam.put_user_permissions_boundary(UserName=name(self.bounded.arn), PermissionsBoundary=self.boundary)
-        role = self.iam.create_role(RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=policy(trusting(self.plain.arn)))["Role"]["Arn"]
+        role = self.iam.create_role(
+            RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=policy(trusting(self.plain.arn))
+        )["Role"]["Arn"]
         session = as_somebody(node, self.plain.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="session")
         root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
-        self.callers = [root, self.plain, self.member, self.bounded, Identity(node, role, session["Credentials"]), self.other]
+        self.callers = [
+            root,
+            self.plain,
+            self.member,
+            self.bounded,
+            Identity(node, role, session["Credentials"]),
+            self.other,
+        ]
 
     def shuffle(self, dice):
         conditions = [HERE, ELSEWHERE, *({"StringEquals": {"aws:ResourceTag/team": team}} for team in ("red", "blue"))]
 
         def some(effect, actions, **more):
             made = statement(effect, dice.sample(actions, 1 if effect == "Deny" else min(3, len(actions))), **more)
-            return made | ({"Condition": dice.choice(conditions)} if dice.random() < (0.6 if effect == "Deny" else 0.3) else {})
+            return made | (
+                {"Condition": dice.choice(conditions)} if dice.random() < (0.6 if effect == "Deny" else 0.3) else {}
+            )
 
         def own():
             actions = [READ, WRITE, SHARE, "kms:*"]
@@ -94,15 +111,22 @@ class Scene:
 
         def naming(actions):
             names = [who.arn for who in self.callers[1:]]
-            return [some(effect, actions, Principal={"AWS": dice.sample(names, count)}) for effect, count in (("Allow", 3), ("Deny", 1))]
+            return [
+                some(effect, actions, Principal={"AWS": dice.sample(names, count)})
+                for effect, count in (("Allow", 3), ("Deny", 1))
+            ]
 
         for who in (self.plain, self.bounded):
             self.iam.put_user_policy(UserName=name(who.arn), PolicyName="work", PolicyDocument=own())
         self.iam.put_group_policy(GroupName=self.name, PolicyName="work", PolicyDocument=own())
         self.iam.put_role_policy(RoleName=self.name, PolicyName="work", PolicyDocument=own())
-        version = self.iam.create_policy_version(PolicyArn=self.boundary, PolicyDocument=own(), SetAsDefault=True)["PolicyVersion"]["VersionId"]
+        version = self.iam.create_policy_version(PolicyArn=self.boundary, PolicyDocument=own(), SetAsDefault=True)[
+            "PolicyVersion"
+        ]["VersionId"]
         self.iam.delete_policy_version(PolicyArn=self.boundary, VersionId=f"v{int(version[1:]) - 1}")
-        self.node.client(service="kms").put_key_policy(KeyId=self.key, Policy=key_policy(*naming(["kms:Decrypt", "kms:GenerateDataKey"])))
+        self.node.client(service="kms").put_key_policy(
+            KeyId=self.key, Policy=key_policy(*naming(["kms:Decrypt", "kms:GenerateDataKey"]))
+        )
         self.policy = policy(*naming([READ, WRITE, SHARE, "secretsmanager:TagResource"]))
         self.node.client().put_resource_policy(SecretId=self.secret, ResourcePolicy=self.policy)
 
@@ -110,7 +134,8 @@ class Scene:
         return {
             READ: outcome(who.sm.get_secret_value, SecretId=self.secret) == "ok",
             WRITE: outcome(who.sm.put_secret_value, SecretId=self.secret, SecretString="x") == "ok",
-            SHARE: outcome(who.sm.put_resource_policy, SecretId=self.secret, ResourcePolicy=self.policy) == "ok"}
+            SHARE: outcome(who.sm.put_resource_policy, SecretId=self.secret, ResourcePolicy=self.policy) == "ok",
+        }
 
 
 def is_met_locally(condition):
@@ -128,7 +153,12 @@ def test_listing_matches_real_calls_of_each_principal(node):
         for who in scene.callers:
             for action, may in scene.may(who).items():
                 listed = find_grant(found, who.arn, action)
-                assert may == (listed is not None and all(map(is_met_locally, listed["only_if"]))), (seed, who.arn, action, listed)
+                assert may == (listed is not None and all(map(is_met_locally, listed["only_if"]))), (
+                    seed,
+                    who.arn,
+                    action,
+                    listed,
+                )
                 seen.add((may, listed and bool(listed["only_if"])))
     assert seen == {(True, False), (True, True), (False, True), (False, None)}
 
@@ -142,23 +172,30 @@ def test_each_grant_names_its_statement_and_conditions(node):
     sharer = user(node)
     denied = user(node)
     iam.create_group(GroupName=group)
-    iam.put_group_policy(GroupName=group, PolicyName="read", PolicyDocument=policy(statement("Allow", READ, arn, Sid="Ours")))
+    iam.put_group_policy(
+        GroupName=group, PolicyName="read", PolicyDocument=policy(statement("Allow", READ, arn, Sid="Ours"))
+    )
     for who in (member, denied):
         iam.add_user_to_group(GroupName=group, UserName=name(who.arn))
     put_policy(node, denied, statement("Deny", "*"))
     put_policy(node, sharer, statement("Allow", SHARE, arn))
     late = {"DateGreaterThan": {"aws:CurrentTime": "2099-01-01T00:00:00Z"}}
-    put_policy(node, remote_worker, statement("Allow", READ, arn, Condition=ELSEWHERE), statement("Deny", READ, Condition=late))
+    put_policy(
+        node, remote_worker, statement("Allow", READ, arn, Condition=ELSEWHERE), statement("Deny", READ, Condition=late)
+    )
 
     found = who_can(node, arn.split(":")[-1][:-7])
-    assert [(found[who]["read"], found[who]["change"]) for who in (ROOT, member.arn, remote_worker.arn, sharer.arn)] == [
-        ("yes", "yes"), ("yes", "no"), ("conditional", "no"), ("no", "yes")]
+    assert [
+        (found[who]["read"], found[who]["change"]) for who in (ROOT, member.arn, remote_worker.arn, sharer.arn)
+    ] == [("yes", "yes"), ("yes", "no"), ("conditional", "no"), ("no", "yes")]
     assert denied.arn not in found
     place = f"statement 1 (Ours) of the policy read of the group {group}"
     assert find_grant(found, member.arn)["statements"] == [{"place": place, "sid": "Ours"}]
     conditions = [
         f"aws:SourceIp is in 10.0.0.0/8 (statement 1 of the policy work of the user {name(remote_worker.arn)})",
-        f"aws:CurrentTime is not after 2099-01-01T00:00:00Z (statement 2 of the policy work of the user {name(remote_worker.arn)})"]
+        "aws:CurrentTime is not after 2099-01-01T00:00:00Z (statement 2 of the policy "
+        f"work of the user {name(remote_worker.arn)})",
+    ]
     assert find_grant(found, remote_worker.arn)["only_if"] == conditions
     text = local(node, "access", "who-can", arn).stdout
     assert f"{member.arn}\n  can read\n    by {place}\n" in text and f"    only if {conditions[0]}\n" in text
@@ -171,7 +208,9 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
     named = user(node)
     allowed = user(node, "sts:*")
     outsider = user(node)
-    by_team = statement("Allow", READ, arn, Condition={"StringEquals": {"aws:ResourceTag/team": "${aws:PrincipalTag/team}"}})
+    by_team = statement(
+        "Allow", READ, arn, Condition={"StringEquals": {"aws:ResourceTag/team": "${aws:PrincipalTag/team}"}}
+    )
     lambda_ = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
     outside = trusting(other.arn, Condition={"StringEquals": {"sts:ExternalId": "sesame"}})
 
@@ -185,12 +224,18 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
     found = who_can(node, arn)
     assert untagged not in found and "is ${aws:PrincipalTag/team}" in find_grant(found, tagged)["only_if"][0]
     trusted = {one["principal"]: one["only_if"] for one in found[tagged]["assumed_by"]}
-    assert trusted["lambda.amazonaws.com"] == [] and "sts:ExternalId is sesame" in trusted[other.arn][1] and ROOT not in trusted
+    assert (
+        trusted["lambda.amazonaws.com"] == []
+        and "sts:ExternalId is sesame" in trusted[other.arn][1]
+        and ROOT not in trusted
+    )
     for who in (named, allowed, outsider):
         real = outcome(as_somebody(node, who.credentials, "sts").assume_role, RoleArn=tagged, RoleSessionName="session")
         assert (real == "ok") == (trusted.get(who.arn) == []) == (who is not outsider)
     tags = [{"Key": "team", "Value": "red"}]
-    session = as_somebody(node, allowed.credentials, "sts").assume_role(RoleArn=tagged, RoleSessionName="session", Tags=tags)
+    session = as_somebody(node, allowed.credentials, "sts").assume_role(
+        RoleArn=tagged, RoleSessionName="session", Tags=tags
+    )
     assert outcome(as_somebody(node, session["Credentials"]).get_secret_value, SecretId=arn) == "ok"
 
 
@@ -211,7 +256,11 @@ def test_kms_key_limits_who_can_read_values(node):
     sm.update_secret(SecretId=arn, KmsKeyId=key)
     kms.create_grant(KeyId=key, GranteePrincipal=guest.arn, Operations=["Decrypt"])
     found = who_can(node, arn)
-    assert "*" not in found and found[guest.arn]["type"] == "external" and "the grant" in find_grant(found, guest.arn)["statements"][-1]["place"]
+    assert (
+        "*" not in found
+        and found[guest.arn]["type"] == "external"
+        and "the grant" in find_grant(found, guest.arn)["statements"][-1]["place"]
+    )
     assert outcome(guest.sm.get_secret_value, SecretId=arn) == "ok"
     [condition] = find_grant(found, reader.arn)["only_if"]
     assert outcome(reader.sm.get_secret_value, SecretId=arn) != "ok"
@@ -220,24 +269,36 @@ def test_kms_key_limits_who_can_read_values(node):
     kms.put_key_policy(KeyId=key, Policy=key_policy(let("*", "kms:Decrypt")))
     assert who_can(node, arn)["*"]["type"] == "public"
     kms.disable_key(KeyId=key)
-    assert find_grant(who_can(node, arn), ROOT, WRITE) is None and "is disabled" in local(node, "access", "who-can", arn).stdout
+    assert (
+        find_grant(who_can(node, arn), ROOT, WRITE) is None
+        and "is disabled" in local(node, "access", "who-can", arn).stdout
+    )
 
 
 def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
     tenant = neighbour(node)
     other = neighbour(node)
     insider = user(node, "*", of=other)
-    key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*", Sid="Private"), let(tenant.arn, "kms:*", Condition=HERE)))["KeyMetadata"]["Arn"]
+    key = other.kms.create_key(
+        Policy=policy(let(other.arn, "kms:*", Sid="Private"), let(tenant.arn, "kms:*", Condition=HERE))
+    )["KeyMetadata"]["Arn"]
     arn = tenant.sm.create_secret(Name="ours", SecretString="x", KmsKeyId=key)["ARN"]
     tenant.sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(let(other.arn, READ)))
     done = remote(node, tenant, "access", "who-can", "ours", "--format", "json")
-    assert {arn: entry["read"] for arn, entry in entries(done).items()} == {tenant.arn: "conditional", other.arn: "conditional"}
+    assert {arn: entry["read"] for arn, entry in entries(done).items()} == {
+        tenant.arn: "conditional",
+        other.arn: "conditional",
+    }
     assert not any(private in done.stdout for private in (name(insider.arn), "Private", "127.0.0.0"))
 
     blind = user(node, "conclave:ListSecretAccess", of=tenant)
     for who, asked in ((blind, "ours"), (blind, "missing"), (other, arn), (other, arn.replace("ours", "missing"))):
-        assert f"there is no secret '{asked}' that you may describe" in refusal(remote(node, who, "access", "who-can", asked))
-    assert "conclave:ListSecretAccess" in refusal(remote(node, user(node, "secretsmanager:*", of=tenant), "access", "who-can", "ours"))
+        assert f"there is no secret '{asked}' that you may describe" in refusal(
+            remote(node, who, "access", "who-can", asked)
+        )
+    assert "conclave:ListSecretAccess" in refusal(
+        remote(node, user(node, "secretsmanager:*", of=tenant), "access", "who-can", "ours")
+    )
 
 
 def test_ambiguous_or_unknown_secret_name_is_refused(node):
@@ -255,7 +316,9 @@ def test_many_principals_are_paginated(own_node):
     arn = secret(own_node)
     users = {iam.create_user(UserName=f"user-{number}")["User"]["Arn"] for number in range(210)}
     ours = {"StringEquals": {"aws:PrincipalAccount": ACCOUNT}}
-    role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trusting("*", Condition=ours)))["Role"]["Arn"]
+    role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trusting("*", Condition=ours)))["Role"][
+        "Arn"
+    ]
     node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
     root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
     page = json.loads(call(node, root, "ListSecretAccess", {"secret": arn}).body)
@@ -263,4 +326,6 @@ def test_many_principals_are_paginated(own_node):
     found = entries(remote(node, root, "access", "who-can", arn, "--format", "json"))
     assert set(found) == users | {ROOT, role}
     assert len(found[role]["assumed_by"]) == 100 and found[role]["assumed_by_is_truncated"]
-    assert json.loads(conclave("access", "who-can", arn, "--data-dir", node.data, "--format", "json").stdout)["principals"] == list(found.values())
+    assert json.loads(conclave("access", "who-can", arn, "--data-dir", node.data, "--format", "json").stdout)[
+        "principals"
+    ] == list(found.values())

@@ -1,4 +1,5 @@
 """The GitHub Actions workflow, as far as it can be checked without GitHub."""
+
 from __future__ import annotations
 
 import os
@@ -18,7 +19,12 @@ WORKFLOW = REPOSITORY / ".github/workflows/ci.yaml"
 
 def test_workflow_passes_actionlint_and_shellcheck() -> None:
     programs = conda("actionlint=1.7", "shellcheck") / "bin"
-    done = subprocess.run([programs / "actionlint", "-shellcheck", programs / "shellcheck", WORKFLOW], capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        [programs / "actionlint", "-shellcheck", programs / "shellcheck", WORKFLOW],
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -39,5 +45,7 @@ def test_publishing_waits_for_every_part_of_the_test_run() -> None:
     jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"]
     usage = subprocess.run([REPOSITORY / "Tests/run", "--help"], capture_output=True, text=True, check=True).stdout
     parts = set(re.findall(r"^  (--\w+)", usage, flags=re.M)) - {"--long"}
-    assert parts == {word for part in jobs["all"]["strategy"]["matrix"]["part"] for word in part.partition(" -- ")[0].split()}
+    assert parts == {
+        word for part in jobs["all"]["strategy"]["matrix"]["part"] for word in part.partition(" -- ")[0].split()
+    }
     assert "all" in jobs["publish"]["needs"]

@@ -1,6 +1,7 @@
 """PutSecretValue is first authorized against the node's local state. A lagging node must respond exactly as an
 up-to-date node would.
 """
+
 from __future__ import annotations
 
 import signal
@@ -15,7 +16,9 @@ from support.node import new_token, new_value, with_options
 pytestmark = pytest.mark.about("secrets", "iam")
 
 PUT = "secretsmanager:PutSecretValue"
-ALLOWED = policy({"Effect": "Allow", "Action": PUT, "Resource": "*", "Condition": {"Null": {"aws:ResourceTag/frozen": "true"}}})
+ALLOWED = policy(
+    {"Effect": "Allow", "Action": PUT, "Resource": "*", "Condition": {"Null": {"aws:ResourceTag/frozen": "true"}}}
+)
 DENIED = "AccessDeniedException"
 
 
@@ -42,7 +45,9 @@ class Writer:
         self.arn = ann.arn
         self.user = ann.arn.rpartition("/")[2]
         self.key = ann.credentials["AccessKeyId"]
-        self.signer = with_options(leader.signer, access_key_id=self.key, secret_access_key=ann.credentials["SecretAccessKey"])
+        self.signer = with_options(
+            leader.signer, access_key_id=self.key, secret_access_key=ann.credentials["SecretAccessKey"]
+        )
         self.allow()
         self.create()
 
@@ -77,7 +82,9 @@ class Writer:
         return "ok" if answer.status == 200 else answer.code
 
     def is_written(self):
-        return self.token in {row["VersionId"] for row in self.sm.list_secret_version_ids(SecretId=self.name)["Versions"]}
+        return self.token in {
+            row["VersionId"] for row in self.sm.list_secret_version_ids(SecretId=self.name)["Versions"]
+        }
 
 
 @pytest.mark.parametrize("way", ["identity policy", "tag", "resource policy"])
@@ -88,9 +95,12 @@ def test_revoking_and_granting_a_permission_apply_immediately(cluster, name, way
         "identity policy": (lambda: ann.iam.delete_user_policy(UserName=ann.user, PolicyName="write"), ann.allow),
         "tag": (
             lambda: ann.sm.tag_resource(SecretId=name, Tags=[{"Key": "frozen", "Value": "yes"}]),
-            lambda: ann.sm.untag_resource(SecretId=name, TagKeys=["frozen"])),
+            lambda: ann.sm.untag_resource(SecretId=name, TagKeys=["frozen"]),
+        ),
         "resource policy": (
-            lambda: ann.sm.put_resource_policy(SecretId=name, ResourcePolicy=denial), lambda: ann.sm.delete_resource_policy(SecretId=name)),
+            lambda: ann.sm.put_resource_policy(SecretId=name, ResourcePolicy=denial),
+            lambda: ann.sm.delete_resource_policy(SecretId=name),
+        ),
     }[way]
     for _ in range(3):
         assert (ann.put_after(revoke), ann.is_written()) == (DENIED, False)

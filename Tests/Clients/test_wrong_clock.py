@@ -1,6 +1,7 @@
 """One node's clock is wrong by days or years. This must cause nothing irreversible, and must be reported to the
 operator.
 """
+
 from __future__ import annotations
 
 import json
@@ -30,7 +31,10 @@ from support.seals import open_node, operator, wait_until
 from support.waiting import wait_for
 from test_ops import is_healthy
 
-pytestmark = [pytest.mark.about("kernel"), pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime")]
+pytestmark = [
+    pytest.mark.about("kernel"),
+    pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime"),
+]
 
 DAY = 86_400
 
@@ -109,7 +113,10 @@ def logged_since(node: Node):
 def served_certificate(node: Node) -> dict:
     """Returns the node's TLS certificate, as verified by a client with a correct clock."""
     context = ssl.create_default_context(cafile=node.ca_file)
-    with socket.create_connection(("127.0.0.1", node.port), timeout=30) as plain, context.wrap_socket(plain, server_hostname="127.0.0.1") as link:
+    with (
+        socket.create_connection(("127.0.0.1", node.port), timeout=30) as plain,
+        context.wrap_socket(plain, server_hostname="127.0.0.1") as link,
+    ):
         return link.getpeercert()
 
 
@@ -150,7 +157,11 @@ def test_node_with_a_wrong_clock_is_unhealthy(cluster):
             assert shown.returncode == 1 and f"The clock of node {number} is more than five minutes" in shown.stdout
         rows = json.loads(audit.run(leader, "cluster", "status").stdout)["nodes"]
         assert [row["clock"] for row in rows] == ["wrong" if row["id"] == number else "confirmed" for row in rows]
-        wait_for(lambda: audit.metrics(leader)[f'conclave_peer_clock_ahead_seconds{{peer="{number}"}}'] > 7 * DAY, 30, "the difference")
+        wait_for(
+            lambda: audit.metrics(leader)[f'conclave_peer_clock_ahead_seconds{{peer="{number}"}}'] > 7 * DAY,
+            30,
+            "the difference",
+        )
         assert wait_for_finding(leader, "clock-wrong", f"node {number}")["severity"] == "critical"
     wait_for_no_finding(leader, "clock-wrong")
     wait_for(lambda: is_healthy(node), 30, "the node to be healthy again")
@@ -178,7 +189,12 @@ def test_follower_whose_clock_is_ahead_creates_no_future_timestamps(cluster):
     log = logged_since(node)
     with skewed_clock(node, 500):
         ahead = with_options(node.signer, skew=timedelta(days=500))
-        assert node.call("PutSecretValue", {"SecretId": name, "SecretString": "x", "ClientRequestToken": "8" * 32}, by=ahead).status == 400
+        assert (
+            node.call(
+                "PutSecretValue", {"SecretId": name, "SecretString": "x", "ClientRequestToken": "8" * 32}, by=ahead
+            ).status
+            == 400
+        )
         node.client().get_secret_value(SecretId=name)
         session = node.client(service="sts").get_session_token(DurationSeconds=900)["Credentials"]
         assert session["Expiration"] < datetime.now(timezone.utc) + timedelta(hours=1)
@@ -186,7 +202,12 @@ def test_follower_whose_clock_is_ahead_creates_no_future_timestamps(cluster):
         node.process.send_signal(signal.SIGHUP)
         wait_for(lambda: "no certificate is issued" in log(), 30, "the refusal to issue a certificate")
         assert served_certificate(node) == certificate
-    read = wait_for(lambda: leader.client().describe_secret(SecretId=name).get("LastAccessedDate"), 30, "the date of the read", every=0.2)
+    read = wait_for(
+        lambda: leader.client().describe_secret(SecretId=name).get("LastAccessedDate"),
+        30,
+        "the date of the read",
+        every=0.2,
+    )
     assert read <= datetime.now(timezone.utc)
 
 
@@ -203,7 +224,11 @@ def test_node_started_with_a_wrong_clock_keeps_its_audit_files_and_membership(cl
         assert ssl.cert_time_to_seconds(served_certificate(node)["notAfter"]) < time.time() + 91 * DAY
         # By this node's clock, its peers' certificates have expired. When it logs that, it has already scanned its
         # audit files.
-        wait_for(lambda: "expired" in log() and "conclave_waiting_reads" in audit.metrics(node), START_SECONDS, "the node to refuse its peers")
+        wait_for(
+            lambda: "expired" in log() and "conclave_waiting_reads" in audit.metrics(node),
+            START_SECONDS,
+            "the node to refuse its peers",
+        )
         assert not is_healthy(node)
     finally:
         node.kill()
@@ -226,7 +251,12 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
         last = next(other for other in cluster.nodes if other not in (node, leader))
         leader.process.send_signal(signal.SIGSTOP)
         try:
-            wait_for(lambda: audit.metrics(last)["conclave_raft_is_leader"], 30, "the node with a right clock to lead", every=0.1)
+            wait_for(
+                lambda: audit.metrics(last)["conclave_raft_is_leader"],
+                30,
+                "the node with a right clock to lead",
+                every=0.1,
+            )
         finally:
             leader.process.send_signal(signal.SIGCONT)
         assert not {"candidate", "leader"} & {json.loads(line).get("role") for line in log().splitlines()}
@@ -239,7 +269,11 @@ def test_node_opened_with_its_clock_ahead_still_obeys_a_later_close(cluster):
     # Write the file that `operator open` would leave if the clock were eight days ahead.
     (node.data / "closing").write_text(f"conclave-closing-1 open {int(time.time() + 8 * DAY) * 1000}\n")
     launch(node)
-    wait_for(lambda: int((node.data / "closing").read_text().split()[2]) <= time.time() * 1000, 30, "the number to be corrected")
+    wait_for(
+        lambda: int((node.data / "closing").read_text().split()[2]) <= time.time() * 1000,
+        30,
+        "the number to be corrected",
+    )
     node.kill()
     operator(leader, "close")
     for other in (leader, second):
@@ -281,7 +315,12 @@ def test_nodes_of_the_previous_release_count_in_clock_comparisons(tmp_path):
         wait_for(lambda: conclave(*lead).returncode == 0, START_SECONDS, "the upgraded node to lead", every=0.2)
         with skewed_clock(new, 8):
             wait_for(lambda: cluster.leader() is not new, 30, "an old node to lead", every=0.2)
-            assert new.call("CreateSecret", {"Name": new_name(), "ClientRequestToken": "8" * 32, "SecretString": "x"}).status == 503
+            assert (
+                new.call(
+                    "CreateSecret", {"Name": new_name(), "ClientRequestToken": "8" * 32, "SecretString": "x"}
+                ).status
+                == 503
+            )
     finally:
         cluster.end()
 

@@ -1,4 +1,5 @@
 """A TCP load balancer that gives a cluster the single address that its public URL needs."""
+
 from __future__ import annotations
 
 import select

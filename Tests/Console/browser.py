@@ -1,4 +1,5 @@
 """Drives the console in Chromium, with the mouse or with only the keyboard."""
+
 from __future__ import annotations
 
 import copy
@@ -21,8 +22,14 @@ TIMEOUT_MILLISECONDS = 30_000
 TAB_ATTEMPTS = 4
 # Chromium can reach only this machine, and makes no background requests.
 FLAGS = [
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server", "--disable-background-networking", "--disable-component-update",
-    "--disable-domain-reliability", "--disable-sync", "--no-pings", "--disable-gpu",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    "--no-proxy-server",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-domain-reliability",
+    "--disable-sync",
+    "--no-pings",
+    "--disable-gpu",
 ]
 # Returns the key presses that move the focus to an element, assuming that the tab order is the document order.
 KEYS_TO_FOCUS = """target => {
@@ -77,10 +84,14 @@ class Console:
         self.requests = []
         self.page.on("request", lambda request: self.requests.append(request))
         self.page.on("pageerror", lambda error: self.complaints.append(str(error)))
-        self.page.on("console", lambda line: None if line.text.startswith("Failed to load resource") else self.complaints.append(line.text))
+        self.page.on(
+            "console",
+            lambda line: None if line.text.startswith("Failed to load resource") else self.complaints.append(line.text),
+        )
 
     def new_tab(self, at: Any = None, page: Page | None = None) -> Console:
-        """Returns a `Console` for another tab of this window. Pass `page` to wrap a tab that the console itself opened.
+        """Returns a `Console` for another tab of this window. Pass `page` to wrap a tab that the console
+        itself opened.
         """
         tab = copy.copy(self)
         tab.node = at or self.node
@@ -91,7 +102,8 @@ class Console:
         return self.page.evaluate(READ_SESSION)
 
     def stays(self) -> None:
-        """Keeps the session active: presses a key, and waits until that activity is stored where all tabs can see it.
+        """Keeps the session active: presses a key, and waits until that activity is stored where all tabs can
+        see it.
         """
         before = self.stored()["record"]["usedAt"]
         self.page.keyboard.press("Shift")
@@ -216,4 +228,6 @@ class Console:
 
 
 def fragment(address: tuple[str, ...], query: dict[str, str] | None = None) -> str:
-    return "#/" + "/".join(quote(part, safe="") for part in address) + (f"?{urlencode(query, safe='/')}" if query else "")
+    return (
+        "#/" + "/".join(quote(part, safe="") for part in address) + (f"?{urlencode(query, safe='/')}" if query else "")
+    )

@@ -1,4 +1,5 @@
 """Fixtures: one browser, and a three-node cluster with an audit trail."""
+
 from __future__ import annotations
 
 import pytest

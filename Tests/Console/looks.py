@@ -2,6 +2,7 @@
 
 With CONCLAVE_SCREENSHOTS=FOLDER, `check` also saves a screenshot for each width and theme.
 """
+
 from __future__ import annotations
 
 import os
@@ -23,7 +24,11 @@ def check(console: Console, title: str) -> None:
     console.front.wait_for()
     if page.evaluate("() => !window.axe"):
         page.evaluate(Axe().axe_script)
-    for width, theme, rules in ((390, "dark", ["color-contrast", "target-size"]), (768, "dark", None), (1440, "light", RULES)):
+    for width, theme, rules in (
+        (390, "dark", ["color-contrast", "target-size"]),
+        (768, "dark", None),
+        (1440, "light", RULES),
+    ):
         page.set_viewport_size({"width": width, "height": 900})
         for scheme in ("light", "dark") if SCREENSHOTS and rules else ():
             page.emulate_media(color_scheme=scheme)

@@ -1,4 +1,5 @@
 """Helpers shared by the console's rotation tests."""
+
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -28,7 +29,9 @@ def begin(node: Node, secret: str, function: str | None = None, expression: str 
     """
     function = function or register(node)
     node.client().create_secret(Name=secret, SecretString=new_value())
-    node.client().rotate_secret(SecretId=secret, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression})
+    node.client().rotate_secret(
+        SecretId=secret, RotationLambdaARN=function, RotationRules={"ScheduleExpression": expression}
+    )
     return function
 
 

@@ -1,4 +1,5 @@
 """The Access pages: users, groups, roles, policies, access keys and sign-in sessions."""
+
 import json
 import re
 
@@ -74,7 +75,11 @@ def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
 def test_user_page_shows_policies_inherited_from_groups(console, iam, name):
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"{name}-team")
-    iam.put_group_policy(GroupName=f"{name}-team", PolicyName="read-dev", PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"))
+    iam.put_group_policy(
+        GroupName=f"{name}-team",
+        PolicyName="read-dev",
+        PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
+    )
     odd = document("s3:*", Effect="Deny", Resource=f"arn:aws:s3:::{MARKUP}")
     iam.put_group_policy(GroupName=f"{name}-team", PolicyName="odd", PolicyDocument=odd)
     iam.attach_group_policy(GroupName=f"{name}-team", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
@@ -99,7 +104,11 @@ def test_last_use_of_an_access_key_is_shown(window, fresh_node):
     iam.create_user(UserName="ann")
     key = iam.create_access_key(UserName="ann")["AccessKey"]
     as_somebody(fresh_node, key, "sts").get_caller_identity()
-    wait_for(lambda: "LastUsedDate" in iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"], 90, "the use of the key")
+    wait_for(
+        lambda: "LastUsedDate" in iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"],
+        90,
+        "the use of the key",
+    )
     console = window(fresh_node).load("access").sign_in()
     expect(console.row("ann").locator("[data-label='Last used'] time")).to_be_visible()
     console.follow("ann")
@@ -111,7 +120,9 @@ def test_managed_policy_is_edited_attached_to_a_role_and_detached(console, iam, 
     arn = f"arn:aws:iam::{ACCOUNT}:policy/{name}"
     create(console.load("access", "policies").sign_in(), "policy", name, Secrets="prod/*")
     console.press("Edit policy")
-    console.enter("Policy", document("secretsmanager:DescribeSecret", Resource="arn:aws:secretsmanager:*:*:secret:<a&b>+100%"))
+    console.enter(
+        "Policy", document("secretsmanager:DescribeSecret", Resource="arn:aws:secretsmanager:*:*:secret:<a&b>+100%")
+    )
     console.press("Save")
     console.sees("<a&b>+100%", "v1")
     for _ in range(3):
@@ -152,7 +163,11 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
 
 
 def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
-    key = user(document(["iam:Get*", "iam:ListUsers", "iam:ListRoles", "iam:List*Policies", "iam:ListAccessKeys"], Resource="*"))
+    key = user(
+        document(
+            ["iam:Get*", "iam:ListUsers", "iam:ListRoles", "iam:List*Policies", "iam:ListAccessKeys"], Resource="*"
+        )
+    )
     me = key["UserName"]
     key_id = key["AccessKeyId"]
     iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
@@ -160,9 +175,16 @@ def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
     expect(console.row(me)).to_contain_text("Needs iam:ListGroupsForUser")
     console.follow(me)
     for label, action in {
-        "Delete user": "DeleteUser", "Grant access": "PutUserPolicy", "Attach a policy": "AttachUserPolicy", "Write a policy": "PutUserPolicy",
-        "Delete work": "DeleteUserPolicy", "Add to a group": "AddUserToGroup", "Create access key": "CreateAccessKey",
-        f"Deactivate {key_id}": "UpdateAccessKey", f"Delete {key_id}": "DeleteAccessKey", "Check": "SimulatePrincipalPolicy",
+        "Delete user": "DeleteUser",
+        "Grant access": "PutUserPolicy",
+        "Attach a policy": "AttachUserPolicy",
+        "Write a policy": "PutUserPolicy",
+        "Delete work": "DeleteUserPolicy",
+        "Add to a group": "AddUserToGroup",
+        "Create access key": "CreateAccessKey",
+        f"Deactivate {key_id}": "UpdateAccessKey",
+        f"Delete {key_id}": "DeleteAccessKey",
+        "Check": "SimulatePrincipalPolicy",
     }.items():
         console.lacks(label, f"iam:{action}")
     console.press("Open work")
@@ -195,7 +217,18 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     console.tick("Require a second factor")
     console.press("Add to the policy", "Create")
     console.sees("The role is created")
-    again = conclave("sign-in", "grant", "--group", "支払${x}", "--role", name, "--require-mfa", "--format", "json", **node.client_environment())
+    again = conclave(
+        "sign-in",
+        "grant",
+        "--group",
+        "支払${x}",
+        "--role",
+        name,
+        "--require-mfa",
+        "--format",
+        "json",
+        **node.client_environment(),
+    )
     assert json.loads(again.stdout)["changed"] is False
 
     ann = f"<b>ann-{name[-8:]}@example.org"
@@ -205,7 +238,9 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
         provider.add_person(email[:-12], email=email, email_verified=True, groups=["支払${x}", other], amr=["otp"])
     assert conclave("sign-in", "grant", "--group", other, "--role", other, **node.client_environment()).returncode == 0
     logins = [sign_in(node, provider, email[:-12], role) for email, role in ((ann, name), (ann, other), (bob, name))]
-    auditor = sign_in_by_key(window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*")))
+    auditor = sign_in_by_key(
+        window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*"))
+    )
     auditor.lacks(f"End sessions of {bob}", "conclave:EndSignInSessions")
 
     console.go("access", "sessions", q=name)
@@ -216,7 +251,11 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     console.sees("This ends 2 sessions")
     console.press("End sessions")
     console.sees("The sessions have ended", "Nobody matches")
-    assert [outcome(login.client("sts").get_caller_identity) for login in logins] == ["InvalidClientTokenId", "InvalidClientTokenId", "ok"]
+    assert [outcome(login.client("sts").get_caller_identity) for login in logins] == [
+        "InvalidClientTokenId",
+        "InvalidClientTokenId",
+        "ok",
+    ]
 
 
 @LONG
@@ -240,7 +279,9 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
     run("access", "grant", "--group", "billing-team", "--write", "prod/billing/*")
     run("sign-in", "grant", "--group", "billing", "--role", "billing")
     run("access", "grant", "--role", "billing", "--read", "prod/billing/*")
-    office = document("secretsmanager:GetSecretValue", Resource=secret, Condition={"IpAddress": {"aws:SourceIp": "10.20.0.0/16"}})
+    office = document(
+        "secretsmanager:GetSecretValue", Resource=secret, Condition={"IpAddress": {"aws:SourceIp": "10.20.0.0/16"}}
+    )
     policy = iam.create_policy(PolicyName="billing-from-office", PolicyDocument=office)["Policy"]["Arn"]
     for each in ("billing-ann", "billing-export"):
         iam.attach_user_policy(UserName=each, PolicyArn=policy)
@@ -250,11 +291,18 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
 
     console = sign_in_by_key(window().load("access", "users", q="billing"))
     check(console, "users")
-    for kind, name in (("users", "billing-ann"), ("groups", "billing-team"), ("policies", policy), ("roles", "billing")):
+    for kind, name in (
+        ("users", "billing-ann"),
+        ("groups", "billing-team"),
+        ("policies", policy),
+        ("roles", "billing"),
+    ):
         console.go("access", kind, name)
         check(console, f"one-of-{kind}")
     console.press("Edit trust policy")
-    console.enter("Policy", console.front.get_by_label("Policy", exact=True).input_value().replace('"Allow",', '"Allow"'))
+    console.enter(
+        "Policy", console.front.get_by_label("Policy", exact=True).input_value().replace('"Allow",', '"Allow"')
+    )
     console.sees("A comma is missing")
     check(console, "policy-error")
     console.press("Cancel")

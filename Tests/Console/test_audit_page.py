@@ -1,4 +1,5 @@
 """The Audit page and a secret's Activity tab."""
+
 from __future__ import annotations
 
 import csv
@@ -44,7 +45,12 @@ def assert_refused(call, **members):
 
 
 def search(node, **members):
-    answer = node.call(None, members, by=with_options(node.signer, service="conclave"), signed=[("X-Amz-Target", "Conclave.SearchAuditRecords")])
+    answer = node.call(
+        None,
+        members,
+        by=with_options(node.signer, service="conclave"),
+        signed=[("X-Amz-Target", "Conclave.SearchAuditRecords")],
+    )
     return json.loads(answer.body)
 
 
@@ -60,7 +66,9 @@ def shop(cluster, node, sm, iam):
     arn = sm.create_secret(Name=db, SecretString="x")["ARN"]
     sm.create_secret(Name=card, SecretString="x")
     iam.create_user(UserName=ann)
-    iam.put_user_policy(UserName=ann, PolicyName="db", PolicyDocument=document(["secretsmanager:*"], Resource=node.arn(f"{db}*")))
+    iam.put_user_policy(
+        UserName=ann, PolicyName="db", PolicyDocument=document(["secretsmanager:*"], Resource=node.arn(f"{db}*"))
+    )
     key = iam.create_access_key(UserName=ann)["AccessKey"]
     for each in cluster.nodes:
         as_somebody(each, key, "secretsmanager").get_secret_value(SecretId=db)
@@ -107,7 +115,9 @@ def test_the_chart_has_a_table_and_zooms_in(console, shop):
     console.load("audit", person=shop.ann).sign_in()
     expect(console.front.get_by_role("img", name="Chart of the matches per 3 hours")).to_be_visible()
     console.unfold("Show as a table")
-    matches, denied = (console.front.locator(f'td[data-label="{title}"]').all_inner_texts() for title in ("Matches", "Denied"))
+    matches, denied = (
+        console.front.locator(f'td[data-label="{title}"]').all_inner_texts() for title in ("Matches", "Denied")
+    )
     assert (sum(map(int, matches)), sum(map(int, denied))) == (5, 1)
     if not console.by_keyboard:
         check(console, "audit-numbers")
@@ -128,7 +138,11 @@ def test_the_chart_has_a_table_and_zooms_in(console, shop):
 @LONG
 def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, user, name):
     sm.create_secret(Name=name, SecretString="x")
-    key = user(document([f"secretsmanager:{each}" for each in ("DescribeSecret", "GetSecretValue", "PutSecretValue")], Resource="*"))
+    key = user(
+        document(
+            [f"secretsmanager:{each}" for each in ("DescribeSecret", "GetSecretValue", "PutSecretValue")], Resource="*"
+        )
+    )
     session = as_somebody(node, key, "sts").get_session_token()["Credentials"]
     as_somebody(node, session, "secretsmanager").describe_secret(SecretId=name)
     with user_agent(as_somebody(node, session, "secretsmanager"), BROWSER) as poser:
@@ -138,7 +152,9 @@ def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, us
         assert_refused(poser.list_secret_version_ids, SecretId=name)
         assert_refused(poser.describe_secret, SecretId=f"{name}-absent")
     console.load("audit", person=key["UserName"], action="secretsmanager:*").sign_in()
-    actions(console).to_have_text(["DescribeSecret", "ListSecretVersionIds", "PutSecretValue", "GetSecretValue", "DescribeSecret"])
+    actions(console).to_have_text(
+        ["DescribeSecret", "ListSecretVersionIds", "PutSecretValue", "GetSecretValue", "DescribeSecret"]
+    )
     console.sees("5 matches", "Hidden: 1 look-up by the console")
     console.tick("Show the console's own look-ups")
     console.sees("6 matches")
@@ -157,10 +173,16 @@ def test_one_click_explains_a_refusal(console, node, iam, user, shop):
     assert client.batch_get_secret_value(SecretIdList=[other])["Errors"]
     console.load("audit", person=who, outcome="denied").sign_in()
     console.press(f"Explain DescribeSecret by {who}")
-    console.sees("not authorized to perform: secretsmanager:DescribeSecret", "The current policies deny this.", "What would change the answer")
+    console.sees(
+        "not authorized to perform: secretsmanager:DescribeSecret",
+        "The current policies deny this.",
+        "What would change the answer",
+    )
     console.press("Close")
     expect(console.row("BatchGetSecretValue")).to_contain_text("Partly denied")
-    iam.put_user_policy(UserName=who, PolicyName="more", PolicyDocument=document(["secretsmanager:GetSecretValue"], Resource="*"))
+    iam.put_user_policy(
+        UserName=who, PolicyName="more", PolicyDocument=document(["secretsmanager:GetSecretValue"], Resource="*")
+    )
     console.press(f"Explain BatchGetSecretValue by {who}")
     console.sees("The current policies allow this.", other)
 
@@ -175,8 +197,19 @@ def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name
     console.sees("up to 10,000 records", "The file has 8 records")
     _, text = exported(console)
     rows = list(csv.DictReader(io.StringIO(text)))[::-1]
-    assert [row["user_agent"] for row in rows] == ["'=1+1", "'+1", "'-1", "'@SUM(A1)", "a\";'=1+1", "a,' =1", "a =1", MARKUP]
-    assert {(row["secrets"], row["caller"], row["outcome"]) for row in rows} == {(f"'={name}", "root", "ResourceNotFoundException")}
+    assert [row["user_agent"] for row in rows] == [
+        "'=1+1",
+        "'+1",
+        "'-1",
+        "'@SUM(A1)",
+        "a\";'=1+1",
+        "a,' =1",
+        "a =1",
+        MARKUP,
+    ]
+    assert {(row["secrets"], row["caller"], row["outcome"]) for row in rows} == {
+        (f"'={name}", "root", "ResourceNotFoundException")
+    }
     assert not [cell for cell in re.split(r"[,;\t\r\n]", text) if cell.lstrip('" ').startswith(tuple("=+-@"))]
     console.press("Close")
     console.front.get_by_role("button", name="Details").first.click()
@@ -237,7 +270,11 @@ def test_page_and_export_name_the_node_whose_records_are_missing(window, cluster
 
 @LONG
 def test_counting_needs_a_start_time_and_adds_up_across_pages(node, shop):
-    for members in ({"interval_seconds": 60}, {"interval_seconds": 0, "since": "1h"}, {"interval_seconds": 1, "since": "1h", "order": "follow"}):
+    for members in (
+        {"interval_seconds": 60},
+        {"interval_seconds": 0, "since": "1h"},
+        {"interval_seconds": 1, "since": "1h", "order": "follow"},
+    ):
         assert search(node, **members)["__type"] == "InvalidRequestException"
     query = {"principal": shop.ann, "since": "1d", "interval_seconds": 1, "limit": 1}
     pages = [search(node, **query)]
@@ -271,7 +308,10 @@ def test_the_count_and_the_export_state_their_limits(window, fresh_node):
     console.sees("More than 10,000 records match.")
     check(console, "audit-export")
     name, text = exported(console, "Download the newest 10,000 records")
-    assert name.endswith("-newest-10000.csv") and len({row["event_id"] for row in csv.DictReader(io.StringIO(text))}) == 10_000
+    assert (
+        name.endswith("-newest-10000.csv")
+        and len({row["event_id"] for row in csv.DictReader(io.StringIO(text))}) == 10_000
+    )
 
 
 @LONG
@@ -304,4 +344,6 @@ def test_accessibility_and_layout(window, fresh_node):
     console.choose("Period", "Custom")
     check(console, "activity")
     console.go()
-    expect(console.front.get_by_role("listitem").filter(has_text="PutParameter · root").get_by_role("link")).to_have_text("/prod/shop/log-level")
+    expect(
+        console.front.get_by_role("listitem").filter(has_text="PutParameter · root").get_by_role("link")
+    ).to_have_text("/prod/shop/log-level")

@@ -1,4 +1,5 @@
 """The Cluster page, including while nodes are killed."""
+
 import re
 
 from looks import check
@@ -49,7 +50,12 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
         assert conclave(*words, "--data-dir", node.data).returncode == 0
 
     console = window(node).load("cluster").sign_in()
-    console.sees("not all findings are known", "conclave cluster account set", "Seals protect all accounts", "Snapshots hold all accounts")
+    console.sees(
+        "not all findings are known",
+        "conclave cluster account set",
+        "Seals protect all accounts",
+        "Snapshots hold all accounts",
+    )
     expect(console.row(AWAY)).to_contain_text("Not known")
     expect(console.page.locator("main .good")).to_have_count(0)
     operate("cluster", "account", "set", ACCOUNT)
@@ -82,11 +88,15 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
 
 @LONG
 def test_only_a_reachable_region_is_shown_as_catching_up(window):
-    states = window().load().page.evaluate("""async () => {
+    states = (
+        window()
+        .load()
+        .page.evaluate("""async () => {
         const { regionState } = await import("/console/cluster/links.js");
         const stateWith = regions => regionState({ region: "away", pending_changes: 1 }, { findings: [] }, { regions });
         return [undefined, [{ region: "away", state: "linked" }]].map(stateWith);
     }""")
+    )
     assert states == [["Not known"], ["Catching up"]]
 
 
@@ -101,7 +111,13 @@ def test_secret_finding_prevents_a_healthy_cluster_status(window, sm, name):
 @LONG
 def test_missing_permissions_are_named(window, user, reader):
     console = window().load("cluster").sign_in(user(document("conclave:DescribeCluster", Resource="*")))
-    console.sees("not all findings are known", "conclave:GetStatus", "conclave:DescribeBackups", "conclave:ListSeals", "3 of 3 answer")
+    console.sees(
+        "not all findings are known",
+        "conclave:GetStatus",
+        "conclave:DescribeBackups",
+        "conclave:ListSeals",
+        "3 of 3 answer",
+    )
     window().load("cluster").sign_in(reader("prod/shop/")).sees("conclave:DescribeCluster")
 
 

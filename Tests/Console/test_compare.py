@@ -1,4 +1,5 @@
 """The page that compares two folders."""
+
 import json
 
 import pytest
@@ -14,8 +15,13 @@ VALUE = new_value()
 # Each secret's JSON members in staging/ and in prod/. "plain" means a non-JSON value, and None that the secret is
 # absent.
 SECRETS = {
-    "db": (["host", "password", MARKUP], ["host", "password", "port"]), "cache": (["url"], ["url"]), "token": ("plain", "plain"),
-    "mixed": (["key"], "plain"), "mail/relay": (["user"], None), "legacy": (None, "plain"), "retired": ("plain", "plain"),
+    "db": (["host", "password", MARKUP], ["host", "password", "port"]),
+    "cache": (["url"], ["url"]),
+    "token": ("plain", "plain"),
+    "mixed": (["key"], "plain"),
+    "mail/relay": (["user"], None),
+    "legacy": (None, "plain"),
+    "retired": ("plain", "plain"),
 }
 
 
@@ -27,7 +33,10 @@ def folders(sm):
     for name, sides in SECRETS.items():
         for folder, members in zip((left, right), sides):
             if members:
-                sm.create_secret(Name=folder + name, SecretString=VALUE if members == "plain" else json.dumps(dict.fromkeys(members, VALUE)))
+                sm.create_secret(
+                    Name=folder + name,
+                    SecretString=VALUE if members == "plain" else json.dumps(dict.fromkeys(members, VALUE)),
+                )
     sm.delete_secret(SecretId=f"{right}retired")
     return left, right
 
@@ -56,7 +65,11 @@ def test_comparison_shows_missing_secrets_and_members_but_no_values(console, fol
     console.sees("2 with different members", "1 with the same members", "1 in both, without members")
     assert_row(console, "db", "port", MARKUP)
     assert_row(console, "mixed", "1 member", "No key/value pairs")
-    assert read_count(console) == 8 and VALUE not in console.page.content() and console.page.locator("#planted").count() == 0
+    assert (
+        read_count(console) == 8
+        and VALUE not in console.page.content()
+        and console.page.locator("#planted").count() == 0
+    )
     console.tick("Only differences")
     expect(console.front.locator("tbody strong")).to_have_text(["db", "legacy", "mail/relay", "mixed", "retired"])
     console.follow(f"Create {right}mail/relay")
@@ -93,8 +106,16 @@ def test_inaccessible_secrets_are_reported_as_neither_missing_nor_equal(console,
     assert_row(console, "cache", "Present", "You may not describe")
     console.misses("missing in")
     describe = {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
-    read = {"Effect": "Allow", "Action": "secretsmanager:GetSecretValue", "Resource": f"arn:aws:secretsmanager:*:*:secret:{left}*"}
-    console = window(by_keyboard=console.by_keyboard).load("compare", left=left, right=right).sign_in(user(policy(describe, read)))
+    read = {
+        "Effect": "Allow",
+        "Action": "secretsmanager:GetSecretValue",
+        "Resource": f"arn:aws:secretsmanager:*:*:secret:{left}*",
+    }
+    console = (
+        window(by_keyboard=console.by_keyboard)
+        .load("compare", left=left, right=right)
+        .sign_in(user(policy(describe, read)))
+    )
     console.press("Compare members")
     console.sees("4 could not be compared")
     assert_row(console, "cache", "1 member", "You need secretsmanager:GetSecretValue")
@@ -132,4 +153,6 @@ def test_invalid_input_accessibility_and_layout(window, user, folders):
     console.press("Compare members")
     check(console, "compare-folders")
     key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
-    window().load("compare", left=left, right=right).sign_in(key).lacks("Compare members", "secretsmanager:GetSecretValue")
+    window().load("compare", left=left, right=right).sign_in(key).lacks(
+        "Compare members", "secretsmanager:GetSecretValue"
+    )

@@ -1,4 +1,5 @@
 """.env files in the console, which must parse them as `conclave import env` does."""
+
 import base64
 import json
 import random
@@ -19,9 +20,13 @@ READ = """async texts => {
 def test_lines_are_accepted_and_rejected_as_by_import(window):
     readings = window().load().page.evaluate(READ, list(TABLE))
     assert {text: read["variables"].get("A") for text, read in zip(TABLE, readings) if TABLE[text]} == {
-        text: value for text, value in TABLE.items() if value}
+        text: value for text, value in TABLE.items() if value
+    }
     # `import` rejects only variable B of that file, whereas the console accepts or rejects a file as a whole.
-    assert {text for text, read in zip(TABLE, readings) if read["problems"]} == {"B=c\\\\\nA=b", *(text for text in TABLE if not TABLE[text])}
+    assert {text for text, read in zip(TABLE, readings) if read["problems"]} == {
+        "B=c\\\\\nA=b",
+        *(text for text in TABLE if not TABLE[text]),
+    }
 
 
 def test_multiline_value_is_rejected_without_appearing_in_the_message(window):
@@ -32,9 +37,15 @@ def test_multiline_value_is_rejected_without_appearing_in_the_message(window):
         "-----BEGIN KEY-----\n\ns3cret=\ns3c2=v\n-----END KEY-----", "'it's\ns3c=v'", "$(cat <<EOF\ns3c=v\nEOF\n)", '"""\ns3c=v\n"""',
         '"oops\ns3c=3\nD="4"', "ENC[AES256_GCM,data:s3c]",
     ]  # fmt: skip
-    for value, read in zip(values, window().load().page.evaluate(READ, [f"Y=y\r\n\r\nA={value}\nZ=z" for value in values])):
+    for value, read in zip(
+        values, window().load().page.evaluate(READ, [f"Y=y\r\n\r\nA={value}\nZ=z" for value in values])
+    ):
         assert read["problems"][0].startswith(("Line 3 ", "Line 4 ")), value
-        assert not [line for line in ["s3c", *value.split("\n")] if len(line) > 2 and line.rstrip("=") in " ".join(read["problems"])]
+        assert not [
+            line
+            for line in ["s3c", *value.split("\n")]
+            if len(line) > 2 and line.rstrip("=") in " ".join(read["problems"])
+        ]
 
 
 @LONG
@@ -56,19 +67,30 @@ def test_pasted_file_becomes_rows_and_errors_name_their_lines(console, sm, name)
         console.page.evaluate("text => navigator.clipboard.writeText(text)", text)
         console.front.get_by_label(label, exact=True).press("Control+v")
 
-    paste("Key of row 1", f"# Shop\r\nexport USER=shop # the name\r\nPASSWORD='{value} #$'\r\nPEM=\"a\r\nb\"\r\nUSER=shop\r\nEMPTY=\r\n")
+    paste(
+        "Key of row 1",
+        f"# Shop\r\nexport USER=shop # the name\r\nPASSWORD='{value} #$'\r\nPEM=\"a\r\nb\"\r\nUSER=shop\r\nEMPTY=\r\n",
+    )
     expect(console.front.get_by_label("Key of row 4", exact=True)).to_have_value("EMPTY")
     console.press("Add row")
     paste("Key of row 5", f"A=1\n{value}\n\nA=2")
     console.press("Store secret")
-    console.sees("The .env file cannot be read. Line 2 is not NAME=VALUE", "Line 4 gives the variable of line 1 another value")
+    console.sees(
+        "The .env file cannot be read. Line 2 is not NAME=VALUE", "Line 4 gives the variable of line 1 another value"
+    )
     console.misses(value)
     console.enter("Paste a .env file", "USER=<b>\n__proto__=$USER")
     console.sees("Found 2 variables", "replaces the value of USER", "Line 2 refers to an earlier variable")
     console.press("Store secret")
     console.sees("The secret is stored.")
     stored = json.loads(sm.get_secret_value(SecretId=name)["SecretString"])
-    assert list(stored.items()) == [("USER", "<b>"), ("PASSWORD", f"{value} #$"), ("PEM", "a\nb"), ("EMPTY", ""), ("__proto__", "$USER")]
+    assert list(stored.items()) == [
+        ("USER", "<b>"),
+        ("PASSWORD", f"{value} #$"),
+        ("PEM", "a\nb"),
+        ("EMPTY", ""),
+        ("__proto__", "$USER"),
+    ]
 
 
 @LONG

@@ -1,4 +1,5 @@
 """The secret list: search, folders, states, quick search and bulk actions."""
+
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
@@ -18,11 +19,20 @@ pytestmark = pytest.mark.about("secrets", "replicas")
 
 MARKUP = "<img id=planted src=x>"
 QUICK = "Search secrets, parameters and pages"
-SHOP = ["prod/mail/relay", "prod/payments/database", "prod/payments/third-party/Stripe-api-key", "prod/tls", "staging/stripe"]
+SHOP = [
+    "prod/mail/relay",
+    "prod/payments/database",
+    "prod/payments/third-party/Stripe-api-key",
+    "prod/tls",
+    "staging/stripe",
+]
 
 
 def expires(days):
-    return {"Key": "conclave:expires", "Value": (datetime.now(timezone.utc) + timedelta(days=days)).isoformat(timespec="seconds")}
+    return {
+        "Key": "conclave:expires",
+        "Value": (datetime.now(timezone.utc) + timedelta(days=days)).isoformat(timespec="seconds"),
+    }
 
 
 def tags_of(sm, name):
@@ -30,7 +40,9 @@ def tags_of(sm, name):
 
 
 def calls(console, operation):
-    return [request for request in console.requests if request.headers.get("x-amz-target", "").endswith(f".{operation}")]
+    return [
+        request for request in console.requests if request.headers.get("x-amz-target", "").endswith(f".{operation}")
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +108,9 @@ def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop)
     addresses = [console.page.url]
     console.follow("Search all folders")
     console.sees("No secret matches", leaked)
-    assert not [url for url in (*addresses, console.page.url, *(request.url for request in console.requests)) if leaked in url]
+    assert not [
+        url for url in (*addresses, console.page.url, *(request.url for request in console.requests)) if leaked in url
+    ]
     console.press("Sign out")
     console.sign_in().go("secrets", search=addresses[0].rpartition("search=")[2])
     expect(console.control("Search", "searchbox")).to_have_value("")
@@ -106,10 +120,15 @@ def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop)
 def test_the_list_does_not_wait_for_counts(window, shop):
     console = window()
     held = []
-    console.page.route(f"{console.node.endpoint}/", lambda route: held.append(route) if "Counts" in route.request.post_data else route.fallback())
+    console.page.route(
+        f"{console.node.endpoint}/",
+        lambda route: held.append(route) if "Counts" in route.request.post_data else route.fallback(),
+    )
     console.load("secrets", folder=shop).sign_in().lists(["prod/", "staging/"])
     console.misses("in all")
-    held[0].fulfill(json={"SecretList": [], "Folders": [{"Name": f"{shop}prod/", "SecretCount": 1000, "HasMoreSecrets": True}]})
+    held[0].fulfill(
+        json={"SecretList": [], "Folders": [{"Name": f"{shop}prod/", "SecretCount": 1000, "HasMoreSecrets": True}]}
+    )
     expect(console.row("prod/")).to_contain_text("over 1,000 secrets")
 
 
@@ -142,7 +161,9 @@ def test_list_shows_the_actual_rotation_state(window, node, sm, name):
     def start(leaf):
         function = register(node)
         sm.create_secret(Name=f"{name}/{leaf}", SecretString=new_value())
-        sm.rotate_secret(SecretId=f"{name}/{leaf}", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
+        sm.rotate_secret(
+            SecretId=f"{name}/{leaf}", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30}
+        )
         return function
 
     good = start("good")
@@ -169,7 +190,9 @@ def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, shop
     console.load("keys").sign_in().front.wait_for()
     console.page.keyboard.press("/")
     console.enter(QUICK, f"{shop}PROD/pay")
-    expect(console.front.get_by_role("option")).to_have_text([shop + SHOP[1], shop + SHOP[2], f"/{shop}prod/payments/urlParameter"])
+    expect(console.front.get_by_role("option")).to_have_text(
+        [shop + SHOP[1], shop + SHOP[2], f"/{shop}prod/payments/urlParameter"]
+    )
     for key in ("ArrowDown", "Enter"):
         console.page.keyboard.press(key)
     expect(console.front.locator("h1")).to_have_text(shop + SHOP[2])
@@ -289,7 +312,12 @@ def test_cancelled_bulk_replication_reports_no_success(window, regions, name):
     console.tick("Select all on this page")
     console.press("Replicate selected")
     console.enter("Region", AWAY)
-    console.page.route("**/*", lambda route: held.append(route) if "AddReplicaRegions" in (route.request.post_data or "") else route.fallback())
+    console.page.route(
+        "**/*",
+        lambda route: (
+            held.append(route) if "AddReplicaRegions" in (route.request.post_data or "") else route.fallback()
+        ),
+    )
     with console.page.expect_request(lambda request: "AddReplicaRegions" in (request.post_data or "")):
         console.press("Replicate")
     console.page.get_by_role("button", name="Cancel").click()
@@ -303,13 +331,19 @@ def test_accessibility_and_layout(window, node, sm, shop, name):
     folder = f"{shop}staging/checkout/"
     team = [{"Key": "team", "Value": "checkout"}, {"Key": "env", "Value": "staging"}]
     for leaf, description, more in (
-        ("database", "PostgreSQL login of the checkout service", []), ("jwt-signing-key", "Signs the session tokens", [expires(200)]),
-        ("sentry-dsn", "", []), ("stripe-webhook-secret", "Verifies events from Stripe", [expires(-2), {"Key": "pci", "Value": ""}]),
-        ("eu/redis", "", []), ("us/redis", "", []), ("wide" * 40, "wide" * 60, [{"Key": "wide" * 30, "Value": "wide" * 60}]),
+        ("database", "PostgreSQL login of the checkout service", []),
+        ("jwt-signing-key", "Signs the session tokens", [expires(200)]),
+        ("sentry-dsn", "", []),
+        ("stripe-webhook-secret", "Verifies events from Stripe", [expires(-2), {"Key": "pci", "Value": ""}]),
+        ("eu/redis", "", []),
+        ("us/redis", "", []),
+        ("wide" * 40, "wide" * 60, [{"Key": "wide" * 30, "Value": "wide" * 60}]),
     ):
         sm.create_secret(Name=folder + leaf, Description=description, SecretString=new_value(), Tags=team + more)
     function = register(node)
-    sm.rotate_secret(SecretId=f"{folder}database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
+    sm.rotate_secret(
+        SecretId=f"{folder}database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30}
+    )
     Turn(node, function).end("the database refuses")
     console = window().load("secrets", folder=folder).sign_in()
     for leaf in ("database", "sentry-dsn"):

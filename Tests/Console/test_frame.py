@@ -1,4 +1,5 @@
 """Behaviour shared by all pages: the menu, disabled buttons, and keeping input on Back and Escape."""
+
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -53,7 +54,9 @@ def test_draft_is_dropped_if_its_save_finishes_after_back(window, name):
     console.go("new")
     console.enter("Name", name)
     console.enter("Value of row 1", new_value())
-    console.page.route("**/*", lambda route: held.append(route) if "CreateSecret" in str(route.request.headers) else route.fallback())
+    console.page.route(
+        "**/*", lambda route: held.append(route) if "CreateSecret" in str(route.request.headers) else route.fallback()
+    )
     console.press("Store secret")
     console.back()
     expect(console.control("Keys", "heading")).to_be_visible()
@@ -101,7 +104,12 @@ def test_input_typed_during_a_refresh_is_kept(window, sm, name):
     console = window().load("secrets", name, "permissions").sign_in()
     held = []
     console.front.wait_for()
-    console.page.route("**/*", lambda route: held.append(route) if "DescribeSecret" in str(route.request.headers) and not held else route.fallback())
+    console.page.route(
+        "**/*",
+        lambda route: (
+            held.append(route) if "DescribeSecret" in str(route.request.headers) and not held else route.fallback()
+        ),
+    )
     with console.page.expect_request(lambda request: "DescribeSecret" in str(request.headers)):
         console.page.evaluate("dispatchEvent(new Event('refresh'))")
     console.page.get_by_label("Policy", exact=True).fill("{")
@@ -171,4 +179,6 @@ def test_area_opened_during_an_outage_loads_when_the_node_returns(window, fresh_
 @LONG
 def test_a_secret_outside_the_folder_cannot_be_retrieved(window, sm, reader, name):
     sm.create_secret(Name=f"{name}-other/a", SecretString="x")
-    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).lacks("Retrieve value", "secretsmanager:GetSecretValue")
+    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).lacks(
+        "Retrieve value", "secretsmanager:GetSecretValue"
+    )

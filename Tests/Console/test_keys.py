@@ -1,4 +1,5 @@
 """The console's pages for KMS keys."""
+
 import pytest
 from looks import check
 from playwright.sync_api import expect
@@ -41,10 +42,16 @@ def test_each_service_is_offered_only_its_own_managed_key(window, node, name):
     kms = node.client(service="kms")
     kms.create_alias(AliasName=f"alias/{name}", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
     console = window().load("keys").sign_in()
-    for page, query, managed in (("new", {}, "alias/aws/secretsmanager"), ("parameters", {"create": "/"}, "alias/aws/ssm")):
+    for page, query, managed in (
+        ("new", {}, "alias/aws/secretsmanager"),
+        ("parameters", {"create": "/"}, "alias/aws/ssm"),
+    ):
         console.go(page, **query)
         expect(console.page.locator(f"datalist option[value='alias/{name}']")).to_have_count(1)
-        assert [option.get_attribute("value") for option in console.page.locator("datalist option[value^='alias/aws/']").all()] == [managed]
+        assert [
+            option.get_attribute("value")
+            for option in console.page.locator("datalist option[value^='alias/aws/']").all()
+        ] == [managed]
 
 
 @LONG
@@ -77,7 +84,9 @@ def test_concurrently_changed_key_policy_is_not_overwritten(window, node):
     console.press("Edit key policy", "Save")
     console.sees("The policy is saved")
     console.press("Edit key policy")
-    kms.put_key_policy(KeyId=key, PolicyName="default", Policy=document("kms:*", Resource="*", Principal={"AWS": ACCOUNT}))
+    kms.put_key_policy(
+        KeyId=key, PolicyName="default", Policy=document("kms:*", Resource="*", Principal={"AWS": ACCOUNT})
+    )
     console.press("Save")
     console.sees("Somebody has changed this policy")
 
@@ -88,7 +97,9 @@ def test_failure_is_shown_even_after_leaving_the_page(window, node):
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     console = window().load("keys").sign_in()
     held = []
-    console.page.route("**/*", lambda route: held.append(route) if "ableKey" in str(route.request.headers) else route.fallback())
+    console.page.route(
+        "**/*", lambda route: held.append(route) if "ableKey" in str(route.request.headers) else route.fallback()
+    )
     for presses in (["Disable", "Disable"], ["Enable"]):
         console.go("keys", key)
         console.press(*presses)
@@ -105,12 +116,20 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
     kms = node.client(service="kms")
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     kms.enable_key_rotation(KeyId=key)
-    console = window().load("keys").sign_in(user(document(["kms:List*", "kms:Describe*", "kms:Get*", "kms:DisableKey"], Resource="*")))
+    console = (
+        window()
+        .load("keys")
+        .sign_in(user(document(["kms:List*", "kms:Describe*", "kms:Get*", "kms:DisableKey"], Resource="*")))
+    )
     console.lacks("Create key", "kms:CreateKey")
     console.go("keys", key)
     rights = {
-        "Schedule deletion": "ScheduleKeyDeletion", "Rotate now": "RotateKeyOnDemand", "Set a schedule": "EnableKeyRotation",
-        "Turn off": "DisableKeyRotation", "Edit key policy": "PutKeyPolicy"}
+        "Schedule deletion": "ScheduleKeyDeletion",
+        "Rotate now": "RotateKeyOnDemand",
+        "Set a schedule": "EnableKeyRotation",
+        "Turn off": "DisableKeyRotation",
+        "Edit key policy": "PutKeyPolicy",
+    }
     for label, right in rights.items():
         console.lacks(label, f"kms:{right}")
     console.press("Disable", "Disable")
@@ -123,7 +142,9 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
 @LONG
 def test_accessibility_and_layout(window, node):
     kms = node.client(service="kms")
-    kms.create_alias(AliasName="alias/shop", TargetKeyId=kms.create_key(Description="For the shop's secrets")["KeyMetadata"]["KeyId"])
+    kms.create_alias(
+        AliasName="alias/shop", TargetKeyId=kms.create_key(Description="For the shop's secrets")["KeyMetadata"]["KeyId"]
+    )
     console = window().load("keys").sign_in()
     check(console, "keys")
     console.follow("alias/shop")

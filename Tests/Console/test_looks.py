@@ -1,4 +1,5 @@
 """Accessibility and layout in both themes: axe-core finds no violation, and nothing overflows the window."""
+
 import json
 
 import pytest
@@ -14,10 +15,17 @@ SECRET = "prod/shop/database"
 def shop(node, sm):
     """Creates sample data for the pages to show."""
     login = {"engine": "postgres", "host": "db.example.org", "port": 5432, "username": "shop", "password": "an example"}
-    sm.create_secret(Name=SECRET, Description="The shop's database login", SecretString=json.dumps(login), Tags=[{"Key": "team", "Value": "shop"}])
+    sm.create_secret(
+        Name=SECRET,
+        Description="The shop's database login",
+        SecretString=json.dumps(login),
+        Tags=[{"Key": "team", "Value": "shop"}],
+    )
     sm.create_secret(Name="prod/shop/payments", Description="Token for the payment provider", SecretString="x")
     sm.create_secret(Name="prod/mail/relay", Description="Password of the mail relay", SecretString="x")
-    sm.create_secret(Name="production" * 20, Description="wide" * 60, Tags=[{"Key": "conclave:expires", "Value": "soon"}])
+    sm.create_secret(
+        Name="production" * 20, Description="wide" * 60, Tags=[{"Key": "conclave:expires", "Value": "soon"}]
+    )
     function = register(node, FunctionName="shop-database")
     sm.rotate_secret(SecretId=SECRET, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in range(4):

@@ -1,4 +1,5 @@
 """The form for a new secret, and its password generator. Results are verified with boto3."""
+
 import json
 import re
 import subprocess
@@ -35,7 +36,11 @@ def value_of(sm, name):
 
 def run_sample(language, code, node, folder):
     program = {"Python": [sys.executable], "CLI": ["sh", "-e"]}[language]
-    environment = {**node.client_environment(), "PATH": f"{Path(sys.executable).parent}:/bin", "AWS_EC2_METADATA_DISABLED": "true"}
+    environment = {
+        **node.client_environment(),
+        "PATH": f"{Path(sys.executable).parent}:/bin",
+        "AWS_EC2_METADATA_DISABLED": "true",
+    }
     subprocess.run([*program, "-c", code], cwd=folder, env=environment, check=True, capture_output=True)
 
 
@@ -105,7 +110,13 @@ def test_form_and_generated_code_create_the_same_secret(console, node, sm, name,
     for each in (name, f"{name}.twin"):
         found = sm.describe_secret(SecretId=each)
         assert (found["Description"], found["Tags"]) == (description, [{"Key": "team", "Value": ""}])
-        assert json.loads(value_of(sm, each)) == {"engine": "postgres", "host": "db.invalid", "port": 5432, "username": "app", "password": value}
+        assert json.loads(value_of(sm, each)) == {
+            "engine": "postgres",
+            "host": "db.invalid",
+            "port": 5432,
+            "username": "app",
+            "password": value,
+        }
         assert ACCOUNT in sm.get_resource_policy(SecretId=each)["ResourcePolicy"]
 
 
@@ -128,7 +139,9 @@ def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kep
     console = window().load("new", name=name).sign_in(user(document("secretsmanager:CreateSecret", Resource="*")))
     console.enter("Value of row 1", "x")
     console.unfold("Resource policy")
-    console.enter("Policy", policy := document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*"))
+    console.enter(
+        "Policy", policy := document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
+    )
     console.press("Store secret")
     console.sees("Storing a resource policy needs secretsmanager:PutResourcePolicy")
     assert not sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]
@@ -136,9 +149,15 @@ def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kep
     # A permission that covers only other secrets is found to be insufficient only after this secret is created.
     statements = [
         {"Effect": "Allow", "Action": "secretsmanager:CreateSecret", "Resource": "*"},
-        {"Effect": "Allow", "Action": "secretsmanager:PutResourcePolicy", "Resource": "arn:aws:secretsmanager:*:*:secret:other/*"},
+        {
+            "Effect": "Allow",
+            "Action": "secretsmanager:PutResourcePolicy",
+            "Resource": "arn:aws:secretsmanager:*:*:secret:other/*",
+        },
     ]
-    console = window().load("new", name=name).sign_in(user(json.dumps({"Version": "2012-10-17", "Statement": statements})))
+    console = (
+        window().load("new", name=name).sign_in(user(json.dumps({"Version": "2012-10-17", "Statement": statements})))
+    )
     console.enter("Value of row 1", "x")
     console.unfold("Resource policy")
     console.enter("Policy", policy)
@@ -159,7 +178,14 @@ def test_accessibility_and_layout(window):
     console.enter("Paste a .env file", "DB_USER=shop\nDB_URL=postgres://db.example.org/shop")
     console.press("Database login", "Generate password")
     console.enter("Name", "prod/shop/database")
-    for fold in ("Generator settings", "Description and tags", "Encryption", "Replicas in other regions", "Resource policy", "The same as code"):
+    for fold in (
+        "Generator settings",
+        "Description and tags",
+        "Encryption",
+        "Replicas in other regions",
+        "Resource policy",
+        "The same as code",
+    ):
         console.unfold(fold)
     console.press("Add tag", "Add replica")
     check(console, "new-unfolded")

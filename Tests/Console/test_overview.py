@@ -1,4 +1,5 @@
 """The Overview page: findings, expiry and recent changes."""
+
 import json
 import re
 from datetime import datetime, timedelta, timezone
@@ -15,7 +16,14 @@ from support.operator import conclave
 from support.waiting import wait_for
 
 MARKUP = "<img src=x onerror=alert(1)>"
-CODES = {"rotation-failing", "secret-expired", "secret-expiring", "expiry-tag-invalid", "role-open", "parameter-expires-soon"}
+CODES = {
+    "rotation-failing",
+    "secret-expired",
+    "secret-expiring",
+    "expiry-tag-invalid",
+    "role-open",
+    "parameter-expires-soon",
+}
 
 
 def in_days(days):
@@ -36,7 +44,11 @@ def finding(console, text):
 
 
 def calls(console):
-    return [request.headers["x-amz-target"].split(".")[1] for request in console.requests if "x-amz-target" in request.headers]
+    return [
+        request.headers["x-amz-target"].split(".")[1]
+        for request in console.requests
+        if "x-amz-target" in request.headers
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -48,23 +60,40 @@ def node(tmp_path_factory):
         operate(node.start(), "cluster", "account", "set", ACCOUNT)
         sm = node.client()
         dates = {
-            "prod/shop/tls": in_days(3), "prod/shop/stripe-api-key": in_days(20), "prod/shop/webhook": in_days(-3), "prod/mail/dkim": in_days(9),
-            "prod/shop/signing-key": in_days(200), "prod/mail/relay": "soon", **{f"staging/partner-{each}/token": in_days(-9) for each in range(4)},
-            **{f"staging/runner-{each}/tls": in_days(22 + each) for each in range(4)}}
+            "prod/shop/tls": in_days(3),
+            "prod/shop/stripe-api-key": in_days(20),
+            "prod/shop/webhook": in_days(-3),
+            "prod/mail/dkim": in_days(9),
+            "prod/shop/signing-key": in_days(200),
+            "prod/mail/relay": "soon",
+            **{f"staging/partner-{each}/token": in_days(-9) for each in range(4)},
+            **{f"staging/runner-{each}/tls": in_days(22 + each) for each in range(4)},
+        }
         for name, date in dates.items():
             sm.create_secret(Name=name, SecretString="x", Tags=[{"Key": "conclave:expires", "Value": date}])
         function = functions.register(node)
         sm.create_secret(Name="prod/shop/database", SecretString="x")
-        sm.rotate_secret(SecretId="prod/shop/database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
+        sm.rotate_secret(
+            SecretId="prod/shop/database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30}
+        )
         functions.Turn(node, function).end(error=MARKUP)
         node.client(service="iam").create_role(
-            RoleName="deploy", Path="/ci/", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": "*"}))
+            RoleName="deploy", Path="/ci/", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": "*"})
+        )
         policies = [
             {"Type": "Expiration", "Version": "1.0", "Attributes": {"Timestamp": in_days(5)}},
-            {"Type": "ExpirationNotification", "Version": "1.0", "Attributes": {"Before": "10", "Unit": "Days"}}]
-        node.client(service="ssm").put_parameter(Name="/prod/shop/banner", Value="x", Type="String", Tier="Advanced", Policies=json.dumps(policies))
+            {"Type": "ExpirationNotification", "Version": "1.0", "Attributes": {"Before": "10", "Unit": "Days"}},
+        ]
+        node.client(service="ssm").put_parameter(
+            Name="/prod/shop/banner", Value="x", Type="String", Tier="Advanced", Policies=json.dumps(policies)
+        )
         sm.put_secret_value(SecretId="prod/shop/signing-key", SecretString="y")
-        wait_for(lambda: {each["code"] for each in findings.status(node)["findings"]} >= CODES, findings.SECONDS, "the findings", every=0.5)
+        wait_for(
+            lambda: {each["code"] for each in findings.status(node)["findings"]} >= CODES,
+            findings.SECONDS,
+            "the findings",
+            every=0.5,
+        )
         yield node
     finally:
         node.end()
@@ -77,12 +106,17 @@ def iam(node):
 
 def test_each_finding_leads_to_its_fix(console):
     # A ninth finding appears once the rotation's retry has waited for a runner.
-    console.load().sign_in().sees(re.compile("Findings[89] to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP)
+    console.load().sign_in().sees(
+        re.compile("Findings[89] to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP
+    )
     expect(console.page.locator("main img")).to_have_count(0)
     expect(card(console, "Needs attention").locator(".good")).to_have_count(0)
     fixes = {
-        "Fix the rotation": ("prod/shop/database", "/rotation"), "Correct the tag": ("prod/mail/relay", "/tags"),
-        "Edit the trust policy": ("deploy", "roles/deploy"), "Open the parameter": ("/prod/shop/banner", "banner")}
+        "Fix the rotation": ("prod/shop/database", "/rotation"),
+        "Correct the tag": ("prod/mail/relay", "/tags"),
+        "Edit the trust policy": ("deploy", "roles/deploy"),
+        "Open the parameter": ("/prod/shop/banner", "banner"),
+    }
     for link, (title, end) in fixes.items():
         console.follow(link)
         expect(console.front.locator("h1")).to_have_text(title)
@@ -101,11 +135,22 @@ def test_each_finding_leads_to_its_fix(console):
 def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
     console = window().load().sign_in()
     expiring = card(console, "Expires soon").locator("li")
-    expect(expiring).to_have_text([
-        "prod/shop/tlsin 3 days", "/prod/shop/bannerin 5 days", "prod/mail/dkimin 9 days", "prod/shop/stripe-api-keyin 20 days",
-        "staging/runner-0/tlsin 22 days", "staging/runner-1/tlsin 23 days"])
-    expect(card(console, "Recent changes").locator("li").filter(has_text="PutSecretValue")).to_contain_text(re.compile("signing-key.*root"))
-    assert calls(console).count("ListSecrets") == 1 and not {"SearchSecrets", "DescribeSecret", "GetSecretValue"} & set(calls(console))
+    expect(expiring).to_have_text(
+        [
+            "prod/shop/tlsin 3 days",
+            "/prod/shop/bannerin 5 days",
+            "prod/mail/dkimin 9 days",
+            "prod/shop/stripe-api-keyin 20 days",
+            "staging/runner-0/tlsin 22 days",
+            "staging/runner-1/tlsin 23 days",
+        ]
+    )
+    expect(card(console, "Recent changes").locator("li").filter(has_text="PutSecretValue")).to_contain_text(
+        re.compile("signing-key.*root")
+    )
+    assert calls(console).count("ListSecrets") == 1 and not {"SearchSecrets", "DescribeSecret", "GetSecretValue"} & set(
+        calls(console)
+    )
     check(console, "overview")
     console.press("Show 2 more that expire")
     expect(console.front.locator("li")).to_have_count(8)
@@ -138,7 +183,9 @@ def test_user_without_permissions_sees_no_healthy_status(window, iam):
 def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_node):
     console = window(fresh_node)
     console.page.clock.install()
-    console.load().sign_in().sees("No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set")
+    console.load().sign_in().sees(
+        "No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set"
+    )
     expect(console.page.locator("main .good")).to_have_count(0)
     operate(fresh_node, "cluster", "account", "set", ACCOUNT)
     console.go()

@@ -1,6 +1,7 @@
 """Parameters in the console: listing, creation, values, details, history, labels, tags, and users with permissions on
 one path.
 """
+
 import json
 from datetime import datetime, timedelta, timezone
 
@@ -38,7 +39,9 @@ def decrypt_count(console):
 
 @LONG
 def test_list_has_folders_search_and_pagination(console, node, ssm, path):
-    RawSSM(node).put_all([f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"])
+    RawSSM(node).put_all(
+        [f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"]
+    )
     console.load("parameters", folder=path).sign_in()
     console.lists(["many/", "pay/", "top"])
     console.sees("51 parameters", "2 folders, 1 parameter · 53 parameters in all")
@@ -69,7 +72,12 @@ def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     console.unfold("Description and tags")
     console.press("Add tag")
     console.enter("Key of tag 1", "team")
-    for wrong, words in (f"{path}/", "ends with a slash"), ("/a b", "only letters"), ("/aws/x", "reserved"), (f"{path}/taken", "name is taken"):
+    for wrong, words in (
+        (f"{path}/", "ends with a slash"),
+        ("/a b", "only letters"),
+        ("/aws/x", "reserved"),
+        (f"{path}/taken", "name is taken"),
+    ):
         console.enter("Name", wrong)
         console.press("Store parameter")
         console.sees(words)
@@ -88,7 +96,10 @@ def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     console.enter("Value", newer)
     console.press("Save")
     console.sees("The new value is current.")
-    assert (get(ssm, name)["Value"], get(ssm, name)["Type"]) == (newer, "SecureString") and newer not in console.page.content()
+    assert (get(ssm, name)["Value"], get(ssm, name)["Type"]) == (
+        newer,
+        "SecureString",
+    ) and newer not in console.page.content()
 
     console.press("Delete parameter", "Delete for good")
     console.lists(["taken"])
@@ -164,7 +175,15 @@ def test_history_compares_labels_and_restores_versions(console, ssm, path):
 def test_details_and_tags_are_editable_and_markup_is_escaped(console, ssm, path):
     name = f"{path}/motd"
     hourly = parameter_policy("NoChangeNotification", After="36", Unit="Hours")
-    put(ssm, name, Value=MARKUP, Description=MARKUP, Tier="Advanced", Policies=json.dumps([hourly]), Tags=tag_list(old="x"))
+    put(
+        ssm,
+        name,
+        Value=MARKUP,
+        Description=MARKUP,
+        Tier="Advanced",
+        Policies=json.dumps([hourly]),
+        Tags=tag_list(old="x"),
+    )
     console.load("parameters", folder=path).sign_in()
     console.sees(MARKUP, "old=x")
     console.follow("motd")
@@ -173,7 +192,9 @@ def test_details_and_tags_are_editable_and_markup_is_escaped(console, ssm, path)
     console.enter("Description", "")
     console.unfold("Tier, expiry and reminders")
     # Fill these fields directly: each part of a date input is a tab stop, which `Console` cannot count.
-    expiry, days = (console.front.get_by_label(label, exact=True) for label in ("Expires", "Remind days before it expires"))
+    expiry, days = (
+        console.front.get_by_label(label, exact=True) for label in ("Expires", "Remind days before it expires")
+    )
     days.fill("14")
     console.press("Save")
     console.sees("needs an expiry")
@@ -215,7 +236,9 @@ def test_path_reader_can_read_only_that_path(console, node, ssm, path, person):
 @LONG
 def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, person):
     name = f"{path}/host"
-    console.load("parameters").sign_in(person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters")))
+    console.load("parameters").sign_in(
+        person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters"))
+    )
     console.sees("ssm:DescribeParameters", "You can open a parameter")
     console.press("Store a new parameter")
     console.enter("Name", name)
@@ -233,12 +256,37 @@ def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, 
 def shop(ssm):
     """Creates sample data for the pages to show."""
     soon = (datetime.now(timezone.utc) + timedelta(days=12)).strftime("%Y-%m-%dT%H:%M:%SZ")
-    expiry = json.dumps([parameter_policy("Expiration", Timestamp=soon), parameter_policy("ExpirationNotification", Before="7", Unit="Days")])
+    expiry = json.dumps(
+        [
+            parameter_policy("Expiration", Timestamp=soon),
+            parameter_policy("ExpirationNotification", Before="7", Unit="Days"),
+        ]
+    )
     for name in "db/host", "db/port", "db/user", "mail/relay", "wide" * 40:
         put(ssm, f"/prod/shop/{name}", Value="example")
-    put(ssm, "/prod/shop/origins", Type="StringList", Value="shop.example.org,m.example.org", Description="Origins that may call the API")
-    put(ssm, "/prod/shop/stripe-key", Type="SecureString", Tier="Advanced", Policies=expiry, Description="Trial key", Tags=tag_list(team="shop"))
-    put(ssm, "/prod/shop/api-url", Value="https://api.example.org/v1", Description="Base URL of the API", Tags=tag_list(team="shop", tier="1"))
+    put(
+        ssm,
+        "/prod/shop/origins",
+        Type="StringList",
+        Value="shop.example.org,m.example.org",
+        Description="Origins that may call the API",
+    )
+    put(
+        ssm,
+        "/prod/shop/stripe-key",
+        Type="SecureString",
+        Tier="Advanced",
+        Policies=expiry,
+        Description="Trial key",
+        Tags=tag_list(team="shop"),
+    )
+    put(
+        ssm,
+        "/prod/shop/api-url",
+        Value="https://api.example.org/v1",
+        Description="Base URL of the API",
+        Tags=tag_list(team="shop", tier="1"),
+    )
     for version in 2, 3:
         put(ssm, "/prod/shop/api-url", Value=f"https://api.example.org/v{version}")
     ssm.label_parameter_version(Name="/prod/shop/api-url", ParameterVersion=2, Labels=["stable", "release-4.2"])

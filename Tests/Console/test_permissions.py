@@ -1,4 +1,5 @@
 """A secret's Permissions tab: who has access, grants, and the resource policy."""
+
 import json
 
 import pytest
@@ -43,9 +44,15 @@ def test_console_grants_match_the_cli_and_the_list_explains_access(console, node
     iam.create_user(UserName=name)
     iam.create_group(GroupName=f"team-{name}")
     iam.add_user_to_group(GroupName=f"team-{name}", UserName=name)
-    iam.create_role(RoleName=f"role-{name}", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"}))
-    by_agent = document("secretsmanager:DeleteSecret", Resource=f"arn:aws:secretsmanager:*:*:secret:{name}/*", Condition={
-        "StringEquals": {"aws:UserAgent": MARKUP}})
+    iam.create_role(
+        RoleName=f"role-{name}",
+        AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"Service": "lambda.amazonaws.com"}),
+    )
+    by_agent = document(
+        "secretsmanager:DeleteSecret",
+        Resource=f"arn:aws:secretsmanager:*:*:secret:{name}/*",
+        Condition={"StringEquals": {"aws:UserAgent": MARKUP}},
+    )
     iam.put_role_policy(RoleName=f"role-{name}", PolicyName="own", PolicyDocument=by_agent)
     client = as_somebody(node, iam.create_access_key(UserName=name)["AccessKey"])
     console.load("secrets", secret, "permissions").sign_in().sees("The root needs no policy", MARKUP)
@@ -75,7 +82,12 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
     iam.put_user_policy(UserName=name, PolicyName=policy, PolicyDocument=edited)
     grant(console.load("secrets", secret, "permissions").sign_in(), "User", name, "Read", secret)
     console.sees(f"Somebody has changed the policy {policy}")
-    for pattern, advice in ((f"{name}/", f"write {name}/*"), ("arn:aws:x", "not an ARN"), ("a b", "up to 512"), ("${aws:UserAgent}", "only the var")):
+    for pattern, advice in (
+        (f"{name}/", f"write {name}/*"),
+        ("arn:aws:x", "not an ARN"),
+        ("a b", "up to 512"),
+        ("${aws:UserAgent}", "only the var"),
+    ):
         console.enter("Secrets", pattern)
         console.press("Grant")
         console.sees(advice)
@@ -124,7 +136,12 @@ def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secr
     console.enter("ARN of a user or role", reader)
     console.press("Check")
     console.sees("Allowed.")
-    console.page.route("**/*", lambda route: held.append(route) if "ValidateResourcePolicy" in str(route.request.headers) else route.fallback())
+    console.page.route(
+        "**/*",
+        lambda route: (
+            held.append(route) if "ValidateResourcePolicy" in str(route.request.headers) else route.fallback()
+        ),
+    )
     with console.page.expect_request(lambda request: "ValidateResourcePolicy" in str(request.headers)):
         console.press("Validate")
     editor.fill(document(READ, Principal="*", Resource="*"))
@@ -135,7 +152,9 @@ def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secr
 
 @LONG
 def test_delete_resource_policy_permission_suffices_to_remove_a_policy(window, sm, user, secret):
-    arn = sm.put_resource_policy(SecretId=secret, ResourcePolicy=document(READ, Principal={"AWS": ACCOUNT}, Resource="*"))["ARN"]
+    arn = sm.put_resource_policy(
+        SecretId=secret, ResourcePolicy=document(READ, Principal={"AWS": ACCOUNT}, Resource="*")
+    )["ARN"]
     rights = [f"secretsmanager:{action}" for action in ("DescribeSecret", "GetResourcePolicy", "DeleteResourcePolicy")]
     console = window().load("secrets", secret, "permissions").sign_in(user(document(rights, Resource=arn)))
     console.enter("Policy", "")
@@ -147,7 +166,9 @@ def test_delete_resource_policy_permission_suffices_to_remove_a_policy(window, s
 @LONG
 def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
     sm.create_secret(Name=name, SecretString="back")
-    sm.put_resource_policy(SecretId=name, ResourcePolicy=document("secretsmanager:*", Effect="Deny", Principal="*", Resource="*"))
+    sm.put_resource_policy(
+        SecretId=name, ResourcePolicy=document("secretsmanager:*", Effect="Deny", Principal="*", Resource="*")
+    )
     console = window().load("secrets", name).sign_in()
     console.enter("Policy", "")
     console.press("Save policy", "Retrieve value")

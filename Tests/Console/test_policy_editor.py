@@ -1,4 +1,5 @@
 """The policy editor: its statement form, syntax highlighting, and errors marked at their line."""
+
 import json
 
 import pytest
@@ -14,7 +15,8 @@ TRUSTED = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": A
 
 
 def two_statements(first, **changes):
-    """Returns a policy with `first` and a copy of it that has `changes` applied. A value of None removes that element.
+    """Returns a policy with `first` and a copy of it that has `changes` applied. A value of None removes that
+    element.
     """
     second = {name: value for name, value in {**first, **changes}.items() if value is not None}
     return "\n" + json.dumps({"Version": "2012-10-17", "Statement": [first, second]}, indent=2, ensure_ascii=False)
@@ -30,27 +32,47 @@ def assert_line_marked(console, line):
 
 
 @LONG
-@pytest.mark.parametrize(("noun", "label", "faults"), [
-    ("policy", "Policy", [
-        ('{\n"a": 1\n"b": 2}', '"a"', "A comma is missing"),
-        ('{\n"a": [1,\n]}', '"a"', "Remove the comma"),
-        ('{"a": 1,\n"a": 2\n}', '"a"', "occurs twice"),
-        ('{\n"a": "open\n}', '"a"', "closing quote"),
-        ('{\n"a": {\n"b": 1', '"b"', "ends too early"),
-        (two_statements(GOOD, Effect="allow"), '"allow"', "Effect must be"),
-        (two_statements(GOOD, Resouce="*"), "Resouce", "is not an element"),
-        (two_statements(GOOD, Resource=None), "    {", "must contain resources"),
-        (two_statements(GOOD, Resource=["*", "prod/db"]), "prod/db", "ARN format"),
-        (two_statements(GOOD, Action=["s3:Get*", "GetSecretValue", "s3:List*"]), '"GetSecretValue"', "prefaced by a vendor"),
-        (two_statements(GOOD, Principal="*"), "Principal", "should not specify a principal"),
-        (two_statements(GOOD, Condition={"StringEquals": {"aws:UserAgent": "€"}}), "€", "printable ASCII"),
-    ]),
-    ("role", "Trust policy", [
-        (two_statements(TRUSTED, Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/nobody-at-all"}), "nobody-at-all", "Invalid principal"),
-        (two_statements(TRUSTED, Resource="*"), "Resource", "prohibited field"),
-        (two_statements(TRUSTED, Action="s3:Get*"), "s3:", "only specify STS"),
-    ]),
-], ids=["identity", "trust"])
+@pytest.mark.parametrize(
+    ("noun", "label", "faults"),
+    [
+        (
+            "policy",
+            "Policy",
+            [
+                ('{\n"a": 1\n"b": 2}', '"a"', "A comma is missing"),
+                ('{\n"a": [1,\n]}', '"a"', "Remove the comma"),
+                ('{"a": 1,\n"a": 2\n}', '"a"', "occurs twice"),
+                ('{\n"a": "open\n}', '"a"', "closing quote"),
+                ('{\n"a": {\n"b": 1', '"b"', "ends too early"),
+                (two_statements(GOOD, Effect="allow"), '"allow"', "Effect must be"),
+                (two_statements(GOOD, Resouce="*"), "Resouce", "is not an element"),
+                (two_statements(GOOD, Resource=None), "    {", "must contain resources"),
+                (two_statements(GOOD, Resource=["*", "prod/db"]), "prod/db", "ARN format"),
+                (
+                    two_statements(GOOD, Action=["s3:Get*", "GetSecretValue", "s3:List*"]),
+                    '"GetSecretValue"',
+                    "prefaced by a vendor",
+                ),
+                (two_statements(GOOD, Principal="*"), "Principal", "should not specify a principal"),
+                (two_statements(GOOD, Condition={"StringEquals": {"aws:UserAgent": "€"}}), "€", "printable ASCII"),
+            ],
+        ),
+        (
+            "role",
+            "Trust policy",
+            [
+                (
+                    two_statements(TRUSTED, Principal={"AWS": f"arn:aws:iam::{ACCOUNT}:user/nobody-at-all"}),
+                    "nobody-at-all",
+                    "Invalid principal",
+                ),
+                (two_statements(TRUSTED, Resource="*"), "Resource", "prohibited field"),
+                (two_statements(TRUSTED, Action="s3:Get*"), "s3:", "only specify STS"),
+            ],
+        ),
+    ],
+    ids=["identity", "trust"],
+)
 def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun, label, faults):
     console.load("access", {"policy": "policies", "role": "roles"}[noun]).sign_in().press(f"Create {noun}")
     console.enter("Name", name)
@@ -63,8 +85,13 @@ def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun,
 
 
 def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, name):
-    own = '{"Sid":"Own","Effect":"Deny","Action":"s3:*","Resource":"arn:aws:s3:::<b>x</b>","Condition":{"NumericEquals":{"s3:max-keys":1.10}}}'
-    arn = iam.create_policy(PolicyName=name, PolicyDocument=f'{{"Version":"2012-10-17","Statement":{own}}}')["Policy"]["Arn"]
+    own = (
+        '{"Sid":"Own","Effect":"Deny","Action":"s3:*","Resource":"arn:aws:s3:::<b>x</b>",'
+        '"Condition":{"NumericEquals":{"s3:max-keys":1.10}}}'
+    )
+    arn = iam.create_policy(PolicyName=name, PolicyDocument=f'{{"Version":"2012-10-17","Statement":{own}}}')["Policy"][
+        "Arn"
+    ]
     iam.create_user(UserName=name)
     iam.attach_user_policy(UserName=name, PolicyArn=arn)
     for secret in ("open", "closed"):
@@ -75,7 +102,8 @@ def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, na
     expect(console.front.locator(".policy .literal")).to_have_text("1.10")
     console.unfold("Add a common statement")
     for statement, label, text in (
-        ("Read secrets", "Secrets", f"{name}/*"), ("Deny all access to secrets", "Secrets", f"{name}/closed"),
+        ("Read secrets", "Secrets", f"{name}/*"),
+        ("Deny all access to secrets", "Secrets", f"{name}/closed"),
         ("Read parameters", "Path", f"/{name}/"),
     ):
         console.choose("Statement", statement)
@@ -88,8 +116,15 @@ def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, na
     assert (statements[0], len(statements)) == (json.loads(own), 6)
     key = iam.create_access_key(UserName=name)["AccessKey"]
     client = as_somebody(node, key)
-    assert [outcome(client.get_secret_value, SecretId=f"{name}/{each}") for each in ("open", "closed")] == ["ok", "AccessDeniedException"]
-    assert outcome(client.list_secrets) == outcome(as_somebody(node, key, "ssm").get_parameters_by_path, Path=f"/{name}") == "ok"
+    assert [outcome(client.get_secret_value, SecretId=f"{name}/{each}") for each in ("open", "closed")] == [
+        "ok",
+        "AccessDeniedException",
+    ]
+    assert (
+        outcome(client.list_secrets)
+        == outcome(as_somebody(node, key, "ssm").get_parameters_by_path, Path=f"/{name}")
+        == "ok"
+    )
 
     console.press("Edit policy")
     iam.create_policy_version(PolicyArn=arn, PolicyDocument=document("s3:*", Resource="*"), SetAsDefault=True)
@@ -107,7 +142,12 @@ def test_deny_statements_from_the_form_take_effect(console, node, sm, iam, user,
 
     console.load("secrets", name, "permissions").sign_in()
     for statement, label, text, expected in (
-        ("Deny reading to all others", "Users and roles", iam.get_user(UserName=keys[0]["UserName"])["User"]["Arn"], [True, False]),
+        (
+            "Deny reading to all others",
+            "Users and roles",
+            iam.get_user(UserName=keys[0]["UserName"])["User"]["Arn"],
+            [True, False],
+        ),
         ("Deny reading from other networks", "Networks", "10.0.0.0/8, 127.0.0.0/8", [True, False]),
         ("Deny reading from other networks", "Networks", "10.0.0.0/8", [False, False]),
     ):

@@ -1,4 +1,5 @@
 """A secret's Rotation tab, and the page that lists rotations, functions and runners."""
+
 from __future__ import annotations
 
 import re
@@ -109,7 +110,9 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
     Turn(node, begin(node, f"{name}/z", failing, "cron(0 16 ? * SAT *)")).end("refused")
     call(node, "ReceiveInvocations", ReceiptId=new_token(), Runner=f"<b>{name}</b>", Functions=["<i>none</i>"])
     console.load("rotation").sign_in()
-    expect(console.row(name)).to_have_text([re.compile(f"{name}/z.*failing.*Every Saturday from 16:00 UTC"), re.compile(f"{name}/a.*Rotates")])
+    expect(console.row(name)).to_have_text(
+        [re.compile(f"{name}/z.*failing.*Every Saturday from 16:00 UTC"), re.compile(f"{name}/a.*Rotates")]
+    )
     check(console, "rotations-few")
     console.follow("Runners")
     expect(console.row(f"<b>{name}</b>")).to_contain_text("<i>none</i>")
@@ -126,7 +129,10 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
     assert name not in str([iam.list_roles()["Roles"], node.client(service="lambda").list_functions()["Functions"]])
 
     paused = {"Rotations": [{**rotation(node, f"{name}/a"), "ClusterPaused": True}]}
-    console.page.route("**/*", lambda route: route.fulfill(json=paused) if "ListRotations" in str(route.request.headers) else route.fallback())
+    console.page.route(
+        "**/*",
+        lambda route: route.fulfill(json=paused) if "ListRotations" in str(route.request.headers) else route.fallback(),
+    )
     console.go("rotation")
     expect(console.row(f"{name}/a")).to_contain_text("All rotations paused")
 
@@ -141,7 +147,11 @@ def test_missing_permissions_are_named(console, window, reader, user, node, name
     console.lacks("Turn off", "secretsmanager:CancelRotateSecret")
     console.go("rotation", "setup", secret=f"{name}/db", kind="generated")
     console.lacks("Create the function", "lambda:GetFunctionConfiguration")
-    for view, right in (((), "conclave:ListRotations"), (("functions",), "lambda:ListFunctions"), (("runners",), "conclave:ListRunners")):
+    for view, right in (
+        ((), "conclave:ListRotations"),
+        (("functions",), "lambda:ListFunctions"),
+        (("runners",), "conclave:ListRunners"),
+    ):
         console.go("rotation", *view)
         console.sees(right)
     console.lacks("Set up rotation", "secretsmanager:RotateSecret")
@@ -176,11 +186,16 @@ def test_accessibility_and_layout(window, fresh_node):
 
     cache = function("shop-cache", "valkey", "*/cache")
     orders = function("orders-db", "postgresql-alternating-users", "prod/payments/*")
-    for secret, expression in (("prod/shop/cache", "cron(0 2 ? 1/3 SUN#1 *)"), ("staging/shop/cache", "rate(12 hours)")):
+    for secret, expression in (
+        ("prod/shop/cache", "cron(0 2 ? 1/3 SUN#1 *)"),
+        ("staging/shop/cache", "rate(12 hours)"),
+    ):
         finish(node, begin(node, secret, cache, expression))
     begin(node, "prod/auth/jwt-signing-key", function("signing-key", "generated", "prod/auth/*"), "rate(90 days)")
     finish(node, begin(node, "prod/payments/orders-db", orders, "cron(0 16 ? * SAT *)"), steps=1)
-    Turn(node, orders).end('Network failed: connection to server at "db.example.org", port 5432 failed: Connection refused')
+    Turn(node, orders).end(
+        'Network failed: connection to server at "db.example.org", port 5432 failed: Connection refused'
+    )
     for title, address in {"rotations": (), "functions": ("functions",), "runners": ("runners",)}.items():
         console.go("rotation", *address)
         check(console, title)

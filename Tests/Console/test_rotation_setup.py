@@ -1,4 +1,5 @@
 """Setting up a secret's first rotation in the console, from start to finish."""
+
 from __future__ import annotations
 
 import json
@@ -25,10 +26,24 @@ NO_RUNNER = re.compile("No runner (is running|takes the function)")
 SCHEDULES = [
     ({"Rotate": "Several times a day", "Interval": "Every 8 hours"}, "Every 8 hours", "rate(8 hours)", r" (00|08|16):"),
     ({"Rotate": "Daily", "From (UTC)": "03:00"}, "Every day from 03:00 UTC", "cron(0 3 * * ? *)", r" 03:"),
-    ({"Rotate": "Weekly", "Weekday": "Saturday"}, "Every Saturday from 03:00 UTC", "cron(0 3 ? * SAT *)", r"^Sat .* 03:"),
-    ({"Rotate": "On a day of the month", "Day": "The last"}, "On the last day of each month", "cron(0 3 L * ? *)", r" (28|29|30|31) .* 03:"),
-    ({"Rotate": "On a weekday of the month", "Week": "The second", "Months": "Every quarter"},
-     "On the second Saturday of January, April, July and October", "cron(0 3 ? 1/3 SAT#2 *)", r"^Sat (08|09|1[0-4]) (Jan|Apr|Jul|Oct) 03:"),
+    (
+        {"Rotate": "Weekly", "Weekday": "Saturday"},
+        "Every Saturday from 03:00 UTC",
+        "cron(0 3 ? * SAT *)",
+        r"^Sat .* 03:",
+    ),
+    (
+        {"Rotate": "On a day of the month", "Day": "The last"},
+        "On the last day of each month",
+        "cron(0 3 L * ? *)",
+        r" (28|29|30|31) .* 03:",
+    ),
+    (
+        {"Rotate": "On a weekday of the month", "Week": "The second", "Months": "Every quarter"},
+        "On the second Saturday of January, April, July and October",
+        "cron(0 3 ? 1/3 SAT#2 *)",
+        r"^Sat (08|09|1[0-4]) (Jan|Apr|Jul|Oct) 03:",
+    ),
 ]
 
 
@@ -61,8 +76,10 @@ def function_config(node, iam, name):
     settings = functions.get_function_configuration(FunctionName=name)
     parts = [
         [settings.get(member) for member in ("Handler", "Runtime", "Timeout", "MemorySize", "Role", "Environment")],
-        json.loads(functions.get_policy(FunctionName=name)["Policy"]), iam.get_role(RoleName=role)["Role"]["AssumeRolePolicyDocument"],
-        iam.get_role_policy(RoleName=role, PolicyName="rotation")["PolicyDocument"]]
+        json.loads(functions.get_policy(FunctionName=name)["Policy"]),
+        iam.get_role(RoleName=role)["Role"]["AssumeRolePolicyDocument"],
+        iam.get_role_policy(RoleName=role, PolicyName="rotation")["PolicyDocument"],
+    ]
     return json.dumps(parts, sort_keys=True).replace(name, "NAME")
 
 
@@ -77,7 +94,11 @@ def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, 
     console.unfold("More settings")
     console.enter("Password length", "48")
     console.press("Create the function")
-    console.sees("The function is created.", NO_RUNNER, f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}")
+    console.sees(
+        "The function is created.",
+        NO_RUNNER,
+        f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}",
+    )
 
     console.go("secrets", f"{name}/key", "rotation")
     console.page.reload()
@@ -97,15 +118,26 @@ def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, 
 
 
 @LONG
-@pytest.mark.parametrize(("kind", "entries", "options"), [
-    ("Valkey or Redis", {"Administrator's secret": "{}/keeper"}, "--kind valkey --read-secret {}/keeper"),
-    ("HTTPS endpoint", {"URL": "https://rotate.example.org/step", "Signing secret": "{}/keeper"},
-     "--kind url --read-secret {0}/keeper --env URL=https://rotate.example.org/step --env SIGNING_SECRET={0}/keeper"),
-    ("Random value", {}, "--kind generated --env JSON_KEY=password"),
-    ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
-    ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
-    ("MySQL or MariaDB, alternating users", {"Administrator's secret": "{}/keeper"}, "--kind mysql-alternating-users --read-secret {}/keeper"),
-])
+@pytest.mark.parametrize(
+    ("kind", "entries", "options"),
+    [
+        ("Valkey or Redis", {"Administrator's secret": "{}/keeper"}, "--kind valkey --read-secret {}/keeper"),
+        (
+            "HTTPS endpoint",
+            {"URL": "https://rotate.example.org/step", "Signing secret": "{}/keeper"},
+            "--kind url --read-secret {0}/keeper --env "
+            "URL=https://rotate.example.org/step --env SIGNING_SECRET={0}/keeper",
+        ),
+        ("Random value", {}, "--kind generated --env JSON_KEY=password"),
+        ("PostgreSQL, one user", {}, "--kind postgresql-single-user"),
+        ("MySQL or MariaDB, one user", {}, "--kind mysql-single-user"),
+        (
+            "MySQL or MariaDB, alternating users",
+            {"Administrator's secret": "{}/keeper"},
+            "--kind mysql-alternating-users --read-secret {}/keeper",
+        ),
+    ],
+)
 def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, name, kind, entries, options):
     for secret in ("app", "keeper"):
         sm.create_secret(Name=f"{name}/{secret}", SecretString='{"port": 12345678901234567890}')
@@ -115,7 +147,9 @@ def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, nam
         console.enter(label, text.format(name))
     console.press("Create the function")
     console.sees("The function is created.", "--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER)
-    made = command(node, "function", "create", f"shell-{name}", "--secret", f"{name}/app", *options.format(name).split())
+    made = command(
+        node, "function", "create", f"shell-{name}", "--secret", f"{name}/app", *options.format(name).split()
+    )
     assert made.returncode == 0, made.stderr
     assert function_config(node, iam, f"page-{name}") == function_config(node, iam, f"shell-{name}")
     named = {"masterarn": f"{name}/keeper"} if "Administrator's secret" in entries else {}
@@ -128,7 +162,11 @@ def test_denied_function_creation_leaves_no_role_and_no_new_value(window, user, 
     sm.create_secret(Name=f"{name}/keeper", SecretString=new_value())
     key = user(document(["secretsmanager:*", "iam:*", "lambda:*"], Resource="*"))
     refusal = {"Effect": "Deny", "Action": "lambda:AddPermission", "Resource": f"arn:aws:lambda:*:*:function:{name}"}
-    iam.put_user_policy(UserName=key["UserName"], PolicyName="deny", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [refusal]}))
+    iam.put_user_policy(
+        UserName=key["UserName"],
+        PolicyName="deny",
+        PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [refusal]}),
+    )
     console = window().load("rotation", "setup", secret=name, kind="valkey").sign_in(key)
     console.enter("Administrator's secret", f"{name}/keeper")
     console.press("Create the function")
@@ -159,7 +197,9 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     console.load("rotation", "setup", secret=name, function=function, step="schedule").sign_in()
 
     def column(number):
-        times = console.front.locator(f".dates td:nth-child({number}) time:first-child").evaluate_all("all => all.map(each => each.dateTime)")
+        times = console.front.locator(f".dates td:nth-child({number}) time:first-child").evaluate_all(
+            "all => all.map(each => each.dateTime)"
+        )
         return [datetime.fromisoformat(each) for each in times]
 
     for choices, words, expression, pattern in SCHEDULES:
@@ -183,12 +223,18 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     console.sees("The check passed", "Not rotated yet", "within 2 hours")
     found = rotation(node, name)
     assert found["NextTryDate"] == pytest.approx(shown.timestamp(), abs=0.002)
-    assert (found["RotationRules"]["ScheduleExpression"], found["RotationRules"]["Duration"]) == ("cron(0 5 29 FEB ? *)", "2h")
+    assert (found["RotationRules"]["ScheduleExpression"], found["RotationRules"]["Duration"]) == (
+        "cron(0 5 29 FEB ? *)",
+        "2h",
+    )
 
 
 @LONG
 def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path):
-    with serving(PostgreSQL) as database, running(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"):
+    with (
+        serving(PostgreSQL) as database,
+        running(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"),
+    ):
         first = database.new_user()
         sm.create_secret(Name=f"{name}/keeper", SecretString=json.dumps(database.administrator))
         sm.create_secret(Name=f"{name}/app", SecretString=json.dumps(first.but(password=new_value())))
@@ -198,7 +244,10 @@ def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path)
         console.enter("Administrator's secret", f"{name}/keeper")
         console.press("Create the function", "Check the login")
         console.sees("The check failed", "Login failed")
-        sm.put_secret_value(SecretId=f"{name}/app", SecretString=json.dumps({**value_of(sm, f"{name}/app"), "password": first["password"]}))
+        sm.put_secret_value(
+            SecretId=f"{name}/app",
+            SecretString=json.dumps({**value_of(sm, f"{name}/app"), "password": first["password"]}),
+        )
         console.press("Check the login")
         console.sees("The check passed")
         console.press("Choose a schedule")
@@ -206,7 +255,9 @@ def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path)
         console.press("Turn on rotation")
         console.sees("Rotates", "Succeeded", "Every Tuesday from 09:00 UTC")
         second = first.but(**value_of(sm, f"{name}/app"))
-        assert second["username"] == f"{first['username']}_clone" and database.accepts(second) and database.accepts(first)
+        assert (
+            second["username"] == f"{first['username']}_clone" and database.accepts(second) and database.accepts(first)
+        )
         is_shown = any(login["password"] in console.page.content() for login in (first, second))
         assert not is_shown
 

@@ -1,4 +1,5 @@
 """A secret's page: its value, usage snippets, versions, tags and replicas. Results are verified with boto3."""
+
 import json
 import re
 import subprocess
@@ -87,7 +88,9 @@ def test_snippets_work_with_special_characters_in_names(console, node, sm, name,
     environment = {**node.client_environment(), "PATH": str(tmp_path), "AWS_EC2_METADATA_DISABLED": "true"}
 
     def output(*command):
-        return subprocess.run(command, cwd=tmp_path, env=environment, check=True, capture_output=True, text=True).stdout.splitlines()
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, check=True, capture_output=True, text=True
+        ).stdout.splitlines()
 
     def snippet(way):
         console.press(way, "Copy the code")
@@ -96,7 +99,9 @@ def test_snippets_work_with_special_characters_in_names(console, node, sm, name,
 
     console.load("secrets", name).sign_in()
     assert f"_1_SECRET={text}" in output("/bin/sh", "-c", snippet("conclave run"))
-    assert yaml.safe_load(snippet("Kubernetes (ESO)"))["spec"]["data"] == [{"secretKey": "_1_SECRET", "remoteRef": {"key": name}}]
+    assert yaml.safe_load(snippet("Kubernetes (ESO)"))["spec"]["data"] == [
+        {"secretKey": "_1_SECRET", "remoteRef": {"key": name}}
+    ]
     console.choose("Take", "All keys of its JSON")
     assert f"IT_S____TOUCH_RUN____A_B___={value}" in output("/bin/sh", "-c", snippet("conclave run"))
     manifest = yaml.safe_load(snippet("Kubernetes (ESO)"))
@@ -159,8 +164,20 @@ def test_editing_preserves_the_untouched_parts_of_a_value(window, sm, name):
     odd = ' {\n  "9": "%s",\n  "1" : 1.50e3 ,\n  "\\u00fc": "\\/\\ud800",\n  "o": { "a,": [ 1, {"}": ":"} ] }\n}\n'
     for member, before, label, typed, after in (
         ("SecretString", "a\r\nb", "Value", "a\nc\n", "a\r\nc\r\n"),
-        ("SecretString", '{"id": 12345678901234567890}', "Value of row 1", "12345678901234567891", '{"id": 12345678901234567891}'),
-        ("SecretString", '{"a": "1", "pem": "x\\r\\n", "n": [null]}', "Value of row 1", "2", '{"a": "2", "pem": "x\\r\\n", "n": [null]}'),
+        (
+            "SecretString",
+            '{"id": 12345678901234567890}',
+            "Value of row 1",
+            "12345678901234567891",
+            '{"id": 12345678901234567891}',
+        ),
+        (
+            "SecretString",
+            '{"a": "1", "pem": "x\\r\\n", "n": [null]}',
+            "Value of row 1",
+            "2",
+            '{"a": "2", "pem": "x\\r\\n", "n": [null]}',
+        ),
         ("SecretString", odd % "a", "Value of row 1", "b", odd % "b"),
         ("SecretString", "a\r\nb\nc\rd", "Value", "a\nB\nc\nd", "a\r\nB\nc\rd"),
         ("SecretString", "a\r\nb\nc\rd", "Value", "b\nc\nd", "b\nc\rd"),
@@ -280,7 +297,11 @@ def test_details_and_tags_are_edited_and_deletion_is_undone(console, sm, name):
     console.press("Restore secret")
     console.sees("The secret is restored")
     found = sm.describe_secret(SecretId=name)
-    assert (found["Description"], found["Tags"], found.get("DeletedDate")) == ("Für später", [{"Key": "new", "Value": "1"}], None)
+    assert (found["Description"], found["Tags"], found.get("DeletedDate")) == (
+        "Für später",
+        [{"Key": "new", "Value": "1"}],
+        None,
+    )
 
 
 @LONG
@@ -325,14 +346,18 @@ def test_a_replica_in_another_account_is_shown(window, node):
     made = json.loads(conclave("account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout)
     root = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
     pair = Pair(node, root)
-    window().load("secrets", pair.replica, "replication").sign_in(root).sees("Primary in another account", pair.primary, "Pending")
+    window().load("secrets", pair.replica, "replication").sign_in(root).sees(
+        "Primary in another account", pair.primary, "Pending"
+    )
 
 
 @LONG
 def test_accessibility_and_layout(window, sm, regions):
     name = "prod/billing/database"
     tags = [{"Key": "team", "Value": "billing"}, {"Key": "conclave:expires", "Value": "2040-01-01"}]
-    first = sm.create_secret(Name=name, Description="The login of the billing service", SecretString=json.dumps(LOGIN), Tags=tags)["VersionId"]
+    first = sm.create_secret(
+        Name=name, Description="The login of the billing service", SecretString=json.dumps(LOGIN), Tags=tags
+    )["VersionId"]
     sm.put_secret_value(SecretId=name, SecretString=json.dumps({**LOGIN, "password": "another example", "ssl": True}))
     console = window().load("secrets", name).sign_in()
     console.press("Retrieve value", "Reveal password", "Keep showing password")
@@ -349,7 +374,11 @@ def test_accessibility_and_layout(window, sm, regions):
     console.press(f"Compare {first}", "Reveal password", "Keep showing password")
     check(console, "secret-compare")
     console.press("Close")
-    wide = sm.create_secret(Name="billing" * 30 + "/" + "wide" * 50, Description="wide" * 60, Tags=[{"Key": "wide" * 30, "Value": "wide" * 60}])
+    wide = sm.create_secret(
+        Name="billing" * 30 + "/" + "wide" * 50,
+        Description="wide" * 60,
+        Tags=[{"Key": "wide" * 30, "Value": "wide" * 60}],
+    )
     sm.delete_secret(SecretId=wide["ARN"])
     console.go("secrets", wide["Name"])
     check(console, "secret-deleted")

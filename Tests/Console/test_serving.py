@@ -1,4 +1,5 @@
 """The node's side of the console (static files and session APIs), tested without a browser."""
+
 import re
 import time
 from datetime import datetime
@@ -20,9 +21,17 @@ def get(node, path):
 
 def console_session(node, key):
     """Calls GetConsoleSession, and returns the text of each XML element in the response, by element name."""
-    by = with_options(node.signer, service="sts", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
+    by = with_options(
+        node.signer, service="sts", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"]
+    )
     token = [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
-    answer = node.call(None, b"Action=GetConsoleSession&Version=2011-06-15", by=by, content_type="application/x-www-form-urlencoded", signed=token)
+    answer = node.call(
+        None,
+        b"Action=GetConsoleSession&Version=2011-06-15",
+        by=by,
+        content_type="application/x-www-form-urlencoded",
+        signed=token,
+    )
     return dict(re.findall(r"<(\w+)>([^<]+)</", answer.body.decode()))
 
 
@@ -34,7 +43,10 @@ def test_every_file_is_served_unchanged_with_a_strict_csp(node):
         assert answer.body == file.read_bytes(), f"is {file.name} named in files.c?"
         assert (answer.headers["x-content-type-options"], answer.headers["cache-control"]) == ("nosniff", "no-store")
     rules = dict(rule.split(" ", 1) for rule in get(node, "/console").headers["content-security-policy"].split("; "))
-    assert set(rules.values()) == {"'none'", "'self'", "'script'"} and rules["default-src"] == rules["frame-ancestors"] == "'none'"
+    assert (
+        set(rules.values()) == {"'none'", "'self'", "'script'"}
+        and rules["default-src"] == rules["frame-ancestors"] == "'none'"
+    )
 
 
 def test_nothing_else_is_served(node):
@@ -46,7 +58,9 @@ def test_nothing_else_is_served(node):
 def test_session_lasts_an_hour_has_its_keys_permissions_and_ends_with_the_key(node, iam, user):
     key = user(document("iam:GetUser", Resource="*"))
     session = console_session(node, key)
-    assert datetime.strptime(session["Expiration"], "%Y-%m-%dT%H:%M:%S%z").timestamp() == pytest.approx(time.time() + 3600, abs=60)
+    assert datetime.strptime(session["Expiration"], "%Y-%m-%dT%H:%M:%S%z").timestamp() == pytest.approx(
+        time.time() + 3600, abs=60
+    )
     client = as_somebody(node, session, "iam")
     assert client.get_user()["User"]["Arn"] == session["Arn"]
     with pytest.raises(ClientError, match="AccessDenied"):
@@ -60,7 +74,12 @@ def test_session_lasts_an_hour_has_its_keys_permissions_and_ends_with_the_key(no
 
 
 def session_call(node, session, operation):
-    by = with_options(node.signer, service="conclave", access_key_id=session["AccessKeyId"], secret_access_key=session["SecretAccessKey"])
+    by = with_options(
+        node.signer,
+        service="conclave",
+        access_key_id=session["AccessKeyId"],
+        secret_access_key=session["SecretAccessKey"],
+    )
     token = [("X-Amz-Security-Token", session["SessionToken"])] if "SessionToken" in session else []
     return node.call(None, {}, by=by, signed=[("X-Amz-Target", f"Conclave.{operation}"), *token]).json
 
@@ -70,7 +89,9 @@ def test_signing_out_revokes_all_credentials_of_one_session_on_every_node(cluste
     first = console_session(node, key)
     other = console_session(node, key)
     renewed = session_call(node, first, "RenewConsoleSession")
-    assert (renewed["AccessKeyId"], renewed["ExpiresIn"]) == (first["AccessKeyId"], 3600) and renewed["SessionToken"] != first["SessionToken"]
+    assert (renewed["AccessKeyId"], renewed["ExpiresIn"]) == (first["AccessKeyId"], 3600) and renewed[
+        "SessionToken"
+    ] != first["SessionToken"]
     clients = [as_somebody(each, session, "iam") for each in cluster.nodes for session in (first, renewed)]
     assert {client.get_user()["User"]["Arn"] for client in clients} == {first["Arn"]}
 
@@ -116,7 +137,11 @@ def test_name_filter_sorted_by_name_misses_nothing(sm, name, order):
 
     def found(*values):
         pages = sm.get_paginator("list_secrets").paginate(
-            Filters=[{"Key": "name", "Values": values}], SortBy="name", SortOrder=order, PaginationConfig={"PageSize": 1})
+            Filters=[{"Key": "name", "Values": values}],
+            SortBy="name",
+            SortOrder=order,
+            PaginationConfig={"PageSize": 1},
+        )
         return list(pages.search("SecretList[].Name"))[:: 1 if order == "asc" else -1]
 
     assert found(name + "b") == names[1:4]

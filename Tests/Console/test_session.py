@@ -1,4 +1,5 @@
 """Signing in and out, what the browser stores, and users with few permissions."""
+
 import json
 
 from playwright.sync_api import expect
@@ -10,7 +11,10 @@ from support.node import new_value
 from support.waiting import wait_for
 
 HOSTILE = """</td></textarea><img id=planted src=x onerror="alert(1)"><script id=planted>alert('&amp;')</script>"""
-NO_DATABASE = "IDBFactory.prototype.open = IDBFactory.prototype.deleteDatabase = () => { throw new DOMException('', 'SecurityError') }"
+NO_DATABASE = (
+    "IDBFactory.prototype.open = IDBFactory.prototype.deleteDatabase = () => { throw "
+    "new DOMException('', 'SecurityError') }"
+)
 
 
 def test_a_wrong_key_is_explained_and_a_pasted_one_works(console, node):
@@ -40,7 +44,9 @@ def test_browser_stores_no_secret_and_values_and_sessions_time_out(window, node,
     console.misses(value)
 
     sent = [f"{request.url} {request.headers} {request.post_data}" for request in requests]
-    assert all(text.startswith(node.endpoint) and node.secret_access_key not in text and value not in text for text in sent)
+    assert all(
+        text.startswith(node.endpoint) and node.secret_access_key not in text and value not in text for text in sent
+    )
     assert all("GetConsoleSession" in text for text in sent if node.access_key_id in text)
     stored = console.stored()
     assert set(stored["keys"]) == {"HMAC"} and not stored["extractable"]
@@ -85,7 +91,14 @@ def test_tabs_share_a_session_until_the_idle_timeout(window, cluster, sm, name):
         tab.stays()
         console.misses("You will be signed out")
         wait_for(lambda old=token: tab.stored()["record"]["credentials"]["token"] != old, 30, "the renewal")
-    assert sum("RenewConsoleSession" in str(request.headers) for each in (console, waiting, tab) for request in each.requests) == 3
+    assert (
+        sum(
+            "RenewConsoleSession" in str(request.headers)
+            for each in (console, waiting, tab)
+            for request in each.requests
+        )
+        == 3
+    )
     console.press("Retrieve value")
     console.sees(value)
     replay = console.last_call()
@@ -134,7 +147,10 @@ def test_sign_out_revokes_first_and_does_not_report_an_expired_session_as_revoke
     console.requests.clear()
     console.press("Sign out")
     console.sees("can no longer be revoked")
-    assert next(each for each in console.requests if each.resource_type == "fetch").headers["x-amz-target"] == "Conclave.EndConsoleSession"
+    assert (
+        next(each for each in console.requests if each.resource_type == "fetch").headers["x-amz-target"]
+        == "Conclave.EndConsoleSession"
+    )
 
 
 @LONG
@@ -157,7 +173,9 @@ def test_user_without_list_permission_sees_describable_secrets(window, sm, user,
 @LONG
 def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, sm, iam, user, name):
     value = new_value()
-    key = user(document("secretsmanager:GetSecretValue", Resource=sm.create_secret(Name=name, SecretString=value)["ARN"]))
+    key = user(
+        document("secretsmanager:GetSecretValue", Resource=sm.create_secret(Name=name, SecretString=value)["ARN"])
+    )
     console = window().load("secrets").sign_in(key)
     console.sees("only the secrets for which you have secretsmanager:DescribeSecret")
     console.enter("Name or ARN", name)
@@ -166,7 +184,11 @@ def test_user_with_one_secret_can_read_it_and_sees_missing_permissions(window, s
     console.lacks("Edit value", "secretsmanager:PutSecretValue")
     console.go("secrets", "another")
     console.lacks("Copy value", "secretsmanager:GetSecretValue")
-    for page, right in (("Access", "iam:ListUsers"), ("My keys and policies", "iam:ListAccessKeys"), ("Cluster", "conclave:DescribeCluster")):
+    for page, right in (
+        ("Access", "iam:ListUsers"),
+        ("My keys and policies", "iam:ListAccessKeys"),
+        ("Cluster", "conclave:DescribeCluster"),
+    ):
         console.follow(page)
         console.sees("You are not allowed", f"for {right}")
     iam.delete_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"])
@@ -190,7 +212,9 @@ def test_markup_is_escaped(window, sm):
     """The API rejects markup in a name, so the test injects it through a mocked response."""
     name = "javascript/onerror=alert@1/../+"
     console = window()
-    made = sm.create_secret(Name=name, Description=HOSTILE, SecretString=json.dumps({HOSTILE: HOSTILE, "__proto__": "kept"}))
+    made = sm.create_secret(
+        Name=name, Description=HOSTILE, SecretString=json.dumps({HOSTILE: HOSTILE, "__proto__": "kept"})
+    )
     sm.tag_resource(SecretId=name, Tags=[{"Key": HOSTILE, "Value": HOSTILE}])
     sm.update_secret_version_stage(SecretId=name, VersionStage=HOSTILE, MoveToVersionId=made["VersionId"])
 

@@ -1,5 +1,7 @@
-"""Single sign-on to the console, with Chromium, a third-party OIDC provider, and three nodes behind one load balancer.
+"""Single sign-on to the console, with Chromium, a third-party OIDC provider, and three nodes behind one load
+balancer.
 """
+
 from types import SimpleNamespace
 
 import pytest
@@ -48,7 +50,9 @@ def person(public, provider, node, sm, iam, name):
     administer(node, "grant", "--group", role, "--role", role)
     iam.put_role_policy(RoleName=role, PolicyName="work", PolicyDocument=document("secretsmanager:*", Resource="*"))
     sm.create_secret(Name=name, SecretString=value)
-    return SimpleNamespace(sub=sub, email=f"{sub}@example.org", role=role, secret=name, value=value, button=f"Sign in with {provider.host}")
+    return SimpleNamespace(
+        sub=sub, email=f"{sub}@example.org", role=role, secret=name, value=value, button=f"Sign in with {provider.host}"
+    )
 
 
 def authenticate(console, person):
@@ -74,7 +78,9 @@ def test_session_survives_reloads_and_node_failures_until_sign_out(window, publi
     console = window(node)
     answers = []
     console.context.clock.install()
-    console.context.on("response", lambda answer: answers.append(answer.status) if answer.url.endswith("/v1/token") else None)
+    console.context.on(
+        "response", lambda answer: answers.append(answer.status) if answer.url.endswith("/v1/token") else None
+    )
     console.load("secrets", person.secret)
     expect(console.control(person.button)).to_be_focused()
     console.press(person.button)
@@ -97,7 +103,10 @@ def test_session_survives_reloads_and_node_failures_until_sign_out(window, publi
     assert console.page.evaluate("() => [localStorage.length, sessionStorage.length, document.cookie]") == [0, 0, ""]
     # The stored refresh token is useless without the browser's non-extractable key.
     with pytest.raises(Refused, match="another key"):
-        Login(node).post("/v1/token", {"clientId": CONSOLE, "grantType": "refresh_token", "refreshToken": before["record"]["refreshToken"]})
+        Login(node).post(
+            "/v1/token",
+            {"clientId": CONSOLE, "grantType": "refresh_token", "refreshToken": before["record"]["refreshToken"]},
+        )
 
     public.serving.kill()
     cluster.leader()
@@ -127,7 +136,9 @@ def test_ended_session_keeps_input_and_a_revoked_grant_is_explained(window, publ
     assert conclave("sign-in", "end", person.email, "--data-dir", node.data).returncode == 0
     console.press("Save")
     console.sees("Your session has ended", "What you typed is kept")
-    assert value not in console.page.evaluate("() => [...document.querySelectorAll('input, textarea')].map(field => field.value)")
+    assert value not in console.page.evaluate(
+        "() => [...document.querySelectorAll('input, textarea')].map(field => field.value)"
+    )
     check(console, "sign-in-ended")
     with console.context.expect_page() as opened:
         console.press(person.button)
@@ -150,7 +161,9 @@ def test_ended_session_keeps_input_and_a_revoked_grant_is_explained(window, publ
 
 
 @LONG
-def test_session_continues_without_a_majority_and_failed_revocation_is_shown(window, public, cluster, node, person, revive):
+def test_session_continues_without_a_majority_and_failed_revocation_is_shown(
+    window, public, cluster, node, person, revive
+):
     console = sign_in(window(public).load("secrets", person.secret), person)
     for other in cluster.nodes[1:]:
         other.kill()
@@ -175,7 +188,13 @@ def test_session_continues_without_a_majority_and_failed_revocation_is_shown(win
 @LONG
 def test_markup_in_names_cancelling_and_foreign_codes_are_handled(window, public, provider, person):
     # The markup in the email address has no space, because such an address would not be used as the person's name.
-    provider.add_person(person.sub, email="</dd><b/id='planted'>@example.org", email_verified=True, name=HOSTILE, groups=[person.role, HOSTILE])
+    provider.add_person(
+        person.sub,
+        email="</dd><b/id='planted'>@example.org",
+        email_verified=True,
+        name=HOSTILE,
+        groups=[person.role, HOSTILE],
+    )
     console = window(public).load("keys")
     check(console, "sign-in-company")
     console.press(person.button)
@@ -183,7 +202,9 @@ def test_markup_in_names_cancelling_and_foreign_codes_are_handled(window, public
     console.sees("Choose a role", "planted")
     assert console.page.locator("#planted").count() == 0
     check(console, "sign-in-role")
-    assert console.page.locator("main").bounding_box()["width"] < 500, "the node writes this page, and it has the look of the others"
+    assert console.page.locator("main").bounding_box()["width"] < 500, (
+        "the node writes this page, and it has the look of the others"
+    )
     console.press("Cancel")
     console.sees("You cancelled the sign-in")
     assert console.page.url == f"{public.endpoint}/console#/keys"
@@ -192,7 +213,10 @@ def test_markup_in_names_cancelling_and_foreign_codes_are_handled(window, public
     console.page.wait_for_url(f"{provider.url}/**")
     console.page.goto(f"{public.endpoint}/console#code=foreign&state=foreign")
     console.sees("did not begin in this tab")
-    assert not any(request.url.endswith("/v1/token") for request in console.requests) and console.page.url == f"{public.endpoint}/console#/keys"
+    assert (
+        not any(request.url.endswith("/v1/token") for request in console.requests)
+        and console.page.url == f"{public.endpoint}/console#/keys"
+    )
 
     sign_in(console, person).sees("planted")
     assert console.page.locator("#planted").count() == 0

@@ -1,4 +1,5 @@
 """Fixtures: the artifacts that ./Deploy/build packages from the executable under test, and minimal Debian machines."""
+
 from __future__ import annotations
 
 import itertools

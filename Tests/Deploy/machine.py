@@ -1,5 +1,7 @@
-"""A minimal Debian machine in systemd-nspawn, with its own root file system, systemd, and an isolated loopback network.
+"""A minimal Debian machine in systemd-nspawn, with its own root file system, systemd, and an isolated
+loopback network.
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -16,7 +18,12 @@ from support.waiting import wait_for
 
 BOOT_SECONDS = 60
 CLONE_NEWNET = 0x40000000
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8", "PAGER": "cat"}
+ENVIRONMENT = {
+    "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
+    "DEBIAN_FRONTEND": "noninteractive",
+    "LC_ALL": "C.UTF-8",
+    "PAGER": "cat",
+}
 
 
 class Failure(Exception):
@@ -25,7 +32,14 @@ class Failure(Exception):
 
 def run(*command: object, check: bool = True, typed: str = "", **options: object) -> subprocess.CompletedProcess:
     done = subprocess.run(
-        [*map(str, command)], input=typed, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", **options)
+        [*map(str, command)],
+        input=typed,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors="replace",
+        **options,
+    )
     if check and done.returncode != 0:
         raise Failure(f"{' '.join(map(str, command))}: status {done.returncode}\n{done.stdout[-4000:]}")
     return done
@@ -38,13 +52,19 @@ def enter_network_namespace(network: IO[str]) -> None:
 
 def bootstrap(root: Path, release: str | None = None) -> None:
     """Installs a minimal Debian with systemd from the host's apt mirror. `release` defaults to the host's release."""
-    targets = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages").stdout.split()
+    targets = run(
+        "apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages"
+    ).stdout.split()
     mirror, own_release = targets[:2]
     run("debootstrap", "--variant=minbase", "--include=sudo,systemd,systemd-sysv", release or own_release, root, mirror)
     # Set the host name as Debian's installer does, because sudo resolves it.
     (root / "etc/hostname").write_text("machine\n")
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 machine\n")
-    apt_settings = [line for line in run("apt-config", "dump").stdout.splitlines() if line.startswith(("Acquire::http", "Acquire::Check-"))]
+    apt_settings = [
+        line
+        for line in run("apt-config", "dump").stdout.splitlines()
+        if line.startswith(("Acquire::http", "Acquire::Check-"))
+    ]
     (root / "etc/apt/apt.conf.d/00mirror").write_text("\n".join(apt_settings) + "\n")
 
 
@@ -55,10 +75,13 @@ class Machine:
         self._init: int | None = None
 
     def install(self, package: Path) -> str:
-        """Installs a package. Its dependencies come from the mirror, which is reachable only before the machine boots.
+        """Installs a package. Its dependencies come from the mirror, which is reachable only before the
+        machine boots.
         """
         shutil.copy(package, self.root / "root")
-        done = self.run("apt-get", "install", "--yes", "--no-install-recommends", "--allow-downgrades", f"/root/{package.name}")
+        done = self.run(
+            "apt-get", "install", "--yes", "--no-install-recommends", "--allow-downgrades", f"/root/{package.name}"
+        )
         (self.root / "root" / package.name).unlink()
         return done.stdout
 
@@ -68,21 +91,37 @@ class Machine:
         network = f"--network-namespace-path=/proc/{beside._init}/ns/net" if beside else "--private-network"
         with log.open("wb") as output:
             self._container = subprocess.Popen(
-                ["systemd-nspawn", "--register=no", "--keep-unit", network, "--quiet", "--boot", "--directory", str(self.root)],
-                stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
+                [
+                    "systemd-nspawn",
+                    "--register=no",
+                    "--keep-unit",
+                    network,
+                    "--quiet",
+                    "--boot",
+                    "--directory",
+                    str(self.root),
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+            )
 
         def is_up() -> bool:
             if self._container is not None and self._container.poll() is not None:
                 raise Failure(log.read_text(errors="replace")[-2000:])
             children = Path(f"/proc/{self._container.pid}/task/{self._container.pid}/children").read_text().split()
             self._init = int(children[0]) if children else None
-            return self._init is not None and self.run("systemctl", "is-system-running", check=False).stdout.strip() in ("running", "degraded")
+            return self._init is not None and self.run(
+                "systemctl", "is-system-running", check=False
+            ).stdout.strip() in ("running", "degraded")
 
         wait_for(is_up, BOOT_SECONDS, "the machine to boot", every=0.2)
 
     def run(self, *command: object, check: bool = True, typed: str = "") -> subprocess.CompletedProcess:
         """Runs a command as root on the machine, or in a chroot if the machine is not booted."""
-        inside = ["chroot", self.root] if self._init is None else ["nsenter", f"--target={self._init}", "--all", "--wdns=/"]
+        inside = (
+            ["chroot", self.root] if self._init is None else ["nsenter", f"--target={self._init}", "--all", "--wdns=/"]
+        )
         return run(*inside, *command, check=check, typed=typed, env=ENVIRONMENT)
 
     @contextmanager

@@ -1,4 +1,5 @@
 """Tests the only file with arm64-specific code, compiled for baseline ARMv8.0 and run in an emulator."""
+
 from __future__ import annotations
 
 import random
@@ -52,8 +53,23 @@ def test_checksum_uses_crc_instructions_only_if_the_cpu_has_them(tmp_path: Path)
     content = random.Random(1).randbytes(1000)
     (tmp_path / "content").write_bytes(content)
     run(
-        "clang", "--target=aarch64-linux-gnu", "-O2", "-Wall", "-Werror", "-static", "-fuse-ld=lld", "-Wl,--wrap=getauxval", f"-I{SOURCE}/include",
-        "-o", program, SOURCE / "checksum.c", "-x", "c", "-", typed=PROGRAM)
+        "clang",
+        "--target=aarch64-linux-gnu",
+        "-O2",
+        "-Wall",
+        "-Werror",
+        "-static",
+        "-fuse-ld=lld",
+        "-Wl,--wrap=getauxval",
+        f"-I{SOURCE}/include",
+        "-o",
+        program,
+        SOURCE / "checksum.c",
+        "-x",
+        "c",
+        "-",
+        typed=PROGRAM,
+    )
     emulated = ("qemu-aarch64", "-cpu", "cortex-a53", program, tmp_path / "content")
     assert run(*emulated).stdout.split() == [str(state) for start in range(8) for state in registers(content[start:])]
     assert run("env", "WITHOUT_CRC=1", *emulated).stdout == "tables\n"

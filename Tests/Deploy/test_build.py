@@ -1,4 +1,5 @@
 """The artifacts of ./Deploy/build other than the Debian package."""
+
 from __future__ import annotations
 
 import gzip
@@ -17,7 +18,14 @@ from support.node import REPOSITORY, executable
 
 
 def test_packaging_is_reproducible(files: Path, tmp_path: Path) -> None:
-    environment = ["env", f"CONCLAVE_BINARY={executable()}", "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8", f"HOME={tmp_path}", f"TMPDIR={tmp_path}"]
+    environment = [
+        "env",
+        f"CONCLAVE_BINARY={executable()}",
+        "TZ=Asia/Tokyo",
+        "LC_ALL=C.UTF-8",
+        f"HOME={tmp_path}",
+        f"TMPDIR={tmp_path}",
+    ]
     run(*environment, "bash", "-c", 'umask 077; exec "$@"', "bash", BUILD, tmp_path / "dist", cwd=tmp_path)
     assert (tmp_path / "dist" / "SHA256SUMS").read_text() == (files / "SHA256SUMS").read_text()
     run("sha256sum", "--check", "SHA256SUMS", cwd=files)
@@ -41,11 +49,17 @@ def unpack_image(files: Path, name: str, tmp_path: Path, root: Path) -> dict:
 
     def blob(descriptor: dict) -> bytes:
         content = (tmp_path / "layout" / "blobs" / descriptor["digest"].replace(":", "/")).read_bytes()
-        assert (hashlib.sha256(content).hexdigest(), len(content)) == (descriptor["digest"].partition(":")[2], descriptor["size"])
+        assert (hashlib.sha256(content).hexdigest(), len(content)) == (
+            descriptor["digest"].partition(":")[2],
+            descriptor["size"],
+        )
         return content
 
     (named,) = json.loads((tmp_path / "layout" / "index.json").read_text())["manifests"]
-    assert named["annotations"]["io.containerd.image.name"] == f"docker.io/library/{name}:{run(executable(), '--version').stdout.strip()}"
+    assert (
+        named["annotations"]["io.containerd.image.name"]
+        == f"docker.io/library/{name}:{run(executable(), '--version').stdout.strip()}"
+    )
     manifest = json.loads(blob(named))
     config = json.loads(blob(manifest["config"]))
     layer = gzip.decompress(blob(manifest["layers"][0]))
@@ -77,12 +91,24 @@ def test_image_is_complete_and_runs_as_its_own_user(files: Path, tmp_path: Path)
     run_in_image(root, config, "check")
 
 
-@pytest.mark.skipif("VERSION_CODENAME=bookworm" not in Path("/etc/os-release").read_text(), reason="the manual describes a build on Debian 12")
+@pytest.mark.skipif(
+    "VERSION_CODENAME=bookworm" not in Path("/etc/os-release").read_text(),
+    reason="the manual describes a build on Debian 12",
+)
 def test_manual_lists_the_required_library_versions() -> None:
-    headers = run("objdump", "--private-headers", executable(), Path(executable()).with_name("conclave-database")).stdout
+    headers = run(
+        "objdump", "--private-headers", executable(), Path(executable()).with_name("conclave-database")
+    ).stdout
 
     def newest(library: str) -> str:
-        return max(re.findall(rf" {library}_([\d.]+)$", headers, flags=re.M), key=lambda version: [*map(int, version.split("."))])
+        return max(
+            re.findall(rf" {library}_([\d.]+)$", headers, flags=re.M),
+            key=lambda version: [*map(int, version.split("."))],
+        )
 
     manual = (REPOSITORY / "docs/run/install.md").read_text()
-    assert f"| glibc | {newest('GLIBC')} |" in manual and f"`GLIBCXX_{newest('GLIBCXX')}`" in manual and newest("OPENSSL") == "3.0.0"
+    assert (
+        f"| glibc | {newest('GLIBC')} |" in manual
+        and f"`GLIBCXX_{newest('GLIBCXX')}`" in manual
+        and newest("OPENSSL") == "3.0.0"
+    )

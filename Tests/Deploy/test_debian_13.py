@@ -1,6 +1,7 @@
 """Building and installing on Debian 13, where packages put all files under /usr and some libraries have other names
 (libssl3t64).
 """
+
 from __future__ import annotations
 
 import re
@@ -44,7 +45,11 @@ def builder(debian: Path) -> Machine:
     (root / "usr/local/bin/swift").chmod(0o755)
     machine = Machine(root)
     machine.run("apt-get", "install", "--yes", "--no-install-recommends", "git")
-    machine.run("sh", "-ec", "cd /checkout; git init; git add .; git -c user.name=test -c user.email=test@example.org commit --message=test")
+    machine.run(
+        "sh",
+        "-ec",
+        "cd /checkout; git init; git add .; git -c user.name=test -c user.email=test@example.org commit --message=test",
+    )
     return machine
 
 
@@ -67,7 +72,9 @@ def test_build_produces_the_same_file_list(files_of_13: Path, files: Path) -> No
 
 
 @pytest.mark.parametrize("made_on", ["files", "files_of_13"])
-def test_the_packages_install_and_the_node_serves(made_on: str, make_machine: Callable[[], Machine], request: pytest.FixtureRequest) -> None:
+def test_the_packages_install_and_the_node_serves(
+    made_on: str, make_machine: Callable[[], Machine], request: pytest.FixtureRequest
+) -> None:
     machine = make_machine()
     for name in ("conclave", "conclave-runner"):
         machine.install(*request.getfixturevalue(made_on).glob(f"{name}_*.deb"))

@@ -1,6 +1,7 @@
 """Repeats the Kubernetes scenario of test_containers.py with each node in the image's read-only file system, using the
 manifests' user, mounts and variables.
 """
+
 from __future__ import annotations
 
 import os
@@ -17,10 +18,14 @@ containers = story.containers
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can enter the image's file system")
-def test_pods_running_the_image_form_a_cluster(files: Path, containers: list, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pods_running_the_image_form_a_cluster(
+    files: Path, containers: list, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     root = tmp_path / "root"
     config = unpack_image(files, "conclave", tmp_path, root)
-    (pod,) = [resource["spec"]["template"]["spec"] for resource in story.KUBERNETES if resource["kind"] == "StatefulSet"]
+    (pod,) = [
+        resource["spec"]["template"]["spec"] for resource in story.KUBERNETES if resource["kind"] == "StatefulSet"
+    ]
     security = pod["securityContext"]
     read_only = {mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"] if mount.get("readOnly")}
     host_container = story.Container
@@ -28,7 +33,9 @@ def test_pods_running_the_image_form_a_cluster(files: Path, containers: list, tm
     class InImage(story.Container):
         def __init__(self, network: story.Network, host: str, mounts: dict, variables: dict) -> None:
             super().__init__(network, host, {}, variables)
-            self.environment.update(dict(line.split("=", 1) for line in config["Env"] if line.partition("=")[0] not in {*variables, "PATH"}))
+            self.environment.update(
+                dict(line.split("=", 1) for line in config["Env"] if line.partition("=")[0] not in {*variables, "PATH"})
+            )
             self.volumes = mounts
             for folder in mounts.values():
                 # No API server runs here, so the service account token's volume stays empty.
@@ -39,12 +46,23 @@ def test_pods_running_the_image_form_a_cluster(files: Path, containers: list, tm
             # Files named in the arguments are mounted at the same path inside the container.
             named = {word: Path(word) for word in arguments if word.startswith(str(tmp_path))}
             steps = [["mount", "--bind", "-o", "ro", root, root]]
-            for place, source in {**self.volumes, **named, "/proc": Path("/proc"), "/etc/hosts": tmp_path / "hosts"}.items():
+            for place, source in {
+                **self.volumes,
+                **named,
+                "/proc": Path("/proc"),
+                "/etc/hosts": tmp_path / "hosts",
+            }.items():
                 target = root / place.lstrip("/")
                 (target if source.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
                 target.touch()
                 steps.append(["mount", "--bind", *(["-o", "ro"] if place in read_only else []), source, target])
-            enter = ["exec", "/usr/sbin/chroot", f"--userspec={security['runAsUser']}:{security['runAsGroup']}", root, *config["Entrypoint"]]
+            enter = [
+                "exec",
+                "/usr/sbin/chroot",
+                f"--userspec={security['runAsUser']}:{security['runAsGroup']}",
+                root,
+                *config["Entrypoint"],
+            ]
             steps.append([*enter, *map(self._here, arguments)])
             return ["unshare", "--mount", "sh", "-c", " && ".join(shlex.join(map(str, step)) for step in steps)]
 

@@ -1,4 +1,5 @@
 """The Debian package on a machine that has neither Swift nor a checkout."""
+
 from __future__ import annotations
 
 import json
@@ -32,17 +33,25 @@ def output_of(machine: Machine, *command: str) -> str:
 
 def nodes(machine: Machine) -> list[dict]:
     """Returns the nodes that `cluster status` lists, even if the cluster is not healthy yet."""
-    return json.loads(output_of(machine, "sudo", "--user=conclave", "conclave", "cluster", "status", f"--data-dir={DATA}", "--format=json"))["nodes"]
+    return json.loads(
+        output_of(
+            machine, "sudo", "--user=conclave", "conclave", "cluster", "status", f"--data-dir={DATA}", "--format=json"
+        )
+    )["nodes"]
 
 
 def wait_until_it_serves(machine: Machine) -> None:
     try:
         wait_for(lambda: (machine.root / "var/lib/conclave/address").exists(), START_SECONDS, "the node to serve")
     except AssertionError as error:
-        raise AssertionError(f"{error}\n{output_of(machine, 'journalctl', '--unit=conclave', '--no-pager', '--lines=20', '--output=cat')}") from error
+        raise AssertionError(
+            f"{error}\n{output_of(machine, 'journalctl', '--unit=conclave', '--no-pager', '--lines=20', '--output=cat')}"
+        ) from error
 
 
-def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(make_machine: Callable[[], Machine], package: Path) -> None:
+def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
+    make_machine: Callable[[], Machine], package: Path
+) -> None:
     machine = make_machine()
     machine.install(package)
     machine.boot()
@@ -55,10 +64,12 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(ma
     def run_client(script: str) -> str:
         # The keys that replace the manual's "..." come from the environment, so that a failure never prints them.
         names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
-        pasted = {f"PASTED_{name}": re.search(f"{name.removeprefix('AWS_').lower()} +(.+)", output)[1] for name in names}
+        pasted = {
+            f"PASTED_{name}": re.search(f"{name.removeprefix('AWS_').lower()} +(.+)", output)[1] for name in names
+        }
         for name in names:
             script = script.replace(f"{name}=...", f"{name}=$PASTED_{name}")
-        sudo = f"sudo() {{ chroot {machine.root} \"$@\"; }}"
+        sudo = f'sudo() {{ chroot {machine.root} "$@"; }}'
         environment = {"PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}", **pasted}
         with machine.network():
             return run("bash", "-ec", f"{sudo}\n{script}", cwd=machine.root.parent, env=environment).stdout
@@ -93,7 +104,8 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     second = make_machine()
 
     def prepare(machine: Machine, number: int, text: str) -> None:
-        """Installs and configures a machine. Both machines share one loopback network, with a different address each.
+        """Installs and configures a machine. Both machines share one loopback network, with a different
+        address each.
         """
         machine.install(package)
         with (machine.root / "etc/hosts").open("a") as hosts:
@@ -111,7 +123,11 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     second.run("sh", "-ec", take_token, typed=first.run("sh", "-ec", make_token).stdout)
     second.run("sh", "-ec", start)
     wait_until_it_serves(second)
-    wait_for(lambda: [node["voter"] for node in nodes(first)] == [True, True], START_SECONDS, "the second node to get its vote")
+    wait_for(
+        lambda: [node["voter"] for node in nodes(first)] == [True, True],
+        START_SECONDS,
+        "the second node to get its vote",
+    )
 
 
 def previous_release_package(package: Path, folder: Path) -> Path:
@@ -125,14 +141,20 @@ def previous_release_package(package: Path, folder: Path) -> Path:
     for library in re.findall(r"=> (\S*/swift/\S+)", run("ldd", old).stdout):
         shutil.copy(library, tree / "usr/lib")
     (unit,) = tree.glob("**/systemd/system/conclave.service")
-    unit.write_text(re.sub("ExecStartPre=.*\n", "", unit.read_text()).replace("conclave.yaml\n", "conclave.yaml --seal-key-file %d/seal.key\n"))
+    unit.write_text(
+        re.sub("ExecStartPre=.*\n", "", unit.read_text()).replace(
+            "conclave.yaml\n", "conclave.yaml --seal-key-file %d/seal.key\n"
+        )
+    )
     control = tree / "DEBIAN/control"
     control.write_text(re.sub("Version: .*", "Version: 0.1.0", control.read_text()))
     run("dpkg-deb", "--root-owner-group", "-Zgzip", "-z1", "--build", tree, folder / "conclave_0.1.0.deb")
     return folder / "conclave_0.1.0.deb"
 
 
-def test_an_upgrade_restarts_the_node_once_and_keeps_everything(make_machine: Callable[[], Machine], package: Path, tmp_path: Path) -> None:
+def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
+    make_machine: Callable[[], Machine], package: Path, tmp_path: Path
+) -> None:
     machine = make_machine()
     machine.install(previous_release_package(package, tmp_path))
     recorded = unpack(FIXTURES / "0.1.0.tar.xz", tmp_path)
@@ -145,10 +167,19 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(make_machine: Ca
 
     def contents() -> dict:
         client = boto3.client(
-            "secretsmanager", endpoint_url="https://127.0.0.1:8443", verify=str(machine.root / DATA[1:] / "tls/ca.pem"), region_name=REGION,
-            aws_access_key_id=ACCESS_KEY_ID, aws_secret_access_key=(tmp_path / "access-key").read_text())
+            "secretsmanager",
+            endpoint_url="https://127.0.0.1:8443",
+            verify=str(machine.root / DATA[1:] / "tls/ca.pem"),
+            region_name=REGION,
+            aws_access_key_id=ACCESS_KEY_ID,
+            aws_secret_access_key=(tmp_path / "access-key").read_text(),
+        )
         with machine.network():
-            return {name: secret for name, secret in as_json(all_secrets(client)).items() if "DeletedDate" not in secret["description"]}
+            return {
+                name: secret
+                for name, secret in as_json(all_secrets(client)).items()
+                if "DeletedDate" not in secret["description"]
+            }
 
     assert nodes(machine)[0]["version"] == "0.1.0"
     before = contents()

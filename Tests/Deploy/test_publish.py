@@ -1,4 +1,5 @@
 """./Deploy/publish against a real registry on loopback."""
+
 from __future__ import annotations
 
 import gzip
@@ -39,9 +40,15 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
     authority = Authority(folder)
     address = f"127.0.0.1:{port}"
     certificate, key = map(str, authority.issue())
-    (folder / "config.yaml").write_text(yaml.safe_dump({
-        "version": 0.1, "storage": {"filesystem": {"rootdirectory": str(folder / "data")}},
-        "http": {"addr": address, "tls": {"certificate": certificate, "key": key}}}))
+    (folder / "config.yaml").write_text(
+        yaml.safe_dump(
+            {
+                "version": 0.1,
+                "storage": {"filesystem": {"rootdirectory": str(folder / "data")}},
+                "http": {"addr": address, "tls": {"certificate": certificate, "key": key}},
+            }
+        )
+    )
 
     def listens() -> bool:
         with socket.socket() as probe:
@@ -52,8 +59,11 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
         try:
             wait_for(listens, 30, "the registry")
             yield {
-                "PATH": f"{conda(HELM)}/bin:{os.environ['PATH']}", "HOME": str(folder), "SSL_CERT_FILE": str(authority.file),
-                "IMAGE_REGISTRY": f"{address}/team", "CHART_REGISTRY": f"{address}/team/charts",
+                "PATH": f"{conda(HELM)}/bin:{os.environ['PATH']}",
+                "HOME": str(folder),
+                "SSL_CERT_FILE": str(authority.file),
+                "IMAGE_REGISTRY": f"{address}/team",
+                "CHART_REGISTRY": f"{address}/team/charts",
             }
         finally:
             registry.kill()
@@ -65,15 +75,41 @@ def dists(environment: dict, tmp_path_factory: pytest.TempPathFactory) -> tuple[
     images.
     """
     own, other = (tmp_path_factory.mktemp(name) for name in ("own", "other"))
-    run("env", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", f"IMAGE_REGISTRY={environment['IMAGE_REGISTRY']}", BUILD, own)
+    run(
+        "env",
+        "DPKG_DEB_COMPRESSOR_TYPE=none",
+        f"CONCLAVE_BINARY={executable()}",
+        f"IMAGE_REGISTRY={environment['IMAGE_REGISTRY']}",
+        BUILD,
+        own,
+    )
     (chart,) = own.glob("*.tgz")
     shutil.copy(chart, other)
     architecture = "amd64" if list(own.glob("*_arm64.deb")) else "arm64"
     for image in IMAGES:
         work = tmp_path_factory.mktemp(image)
         tarfile.open(work / "layer.tar", "w").close()
-        run(sys.executable, "-B", REPOSITORY / "Deploy/image.py", image, "1", "/tmp", work / "layer.tar", version(), architecture, "0", work / "oci")
-        run("tar", "--create", "--file", other / f"{image}-{version()}-image-{architecture}.tar", *os.listdir(work / "oci"), cwd=work / "oci")
+        run(
+            sys.executable,
+            "-B",
+            REPOSITORY / "Deploy/image.py",
+            image,
+            "1",
+            "/tmp",
+            work / "layer.tar",
+            version(),
+            architecture,
+            "0",
+            work / "oci",
+        )
+        run(
+            "tar",
+            "--create",
+            "--file",
+            other / f"{image}-{version()}-image-{architecture}.tar",
+            *os.listdir(work / "oci"),
+            cwd=work / "oci",
+        )
     write_checksums(other)
     return own, other
 
@@ -84,23 +120,32 @@ def version() -> str:
 
 def write_checksums(folder: Path) -> None:
     files = [file for file in folder.iterdir() if file.name != "SHA256SUMS"]
-    (folder / "SHA256SUMS").write_text("".join(f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in files))
+    (folder / "SHA256SUMS").write_text(
+        "".join(f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in files)
+    )
 
 
 def publish(environment: dict, *folders: Path) -> subprocess.CompletedProcess:
     return run(REPOSITORY / "Deploy/publish", *folders, env=environment, check=False)
 
 
-def test_release_has_images_for_both_architectures_and_a_chart_that_uses_them(environment: dict, dists: tuple, tmp_path: Path) -> None:
+def test_release_has_images_for_both_architectures_and_a_chart_that_uses_them(
+    environment: dict, dists: tuple, tmp_path: Path
+) -> None:
     done = publish(environment, tmp_path / "release", *dists)
     assert done.returncode == 0, done.stdout
-    checked = {line.partition(":")[0] for line in run("sha256sum", "--check", "SHA256SUMS", cwd=tmp_path / "release").stdout.splitlines()}
+    checked = {
+        line.partition(":")[0]
+        for line in run("sha256sum", "--check", "SHA256SUMS", cwd=tmp_path / "release").stdout.splitlines()
+    }
     assert checked == {file.name for dist in dists for file in dist.iterdir()} - {"SHA256SUMS"}
 
     names = [f"{environment['IMAGE_REGISTRY']}/{image}:{version()}" for image in IMAGES]
     for name in names:
         for architecture in ("amd64", "arm64"):
-            config = run("skopeo", f"--override-arch={architecture}", "inspect", "--config", f"docker://{name}", env=environment).stdout
+            config = run(
+                "skopeo", f"--override-arch={architecture}", "inspect", "--config", f"docker://{name}", env=environment
+            ).stdout
             assert json.loads(config)["architecture"] == architecture
     chart = (f"oci://{environment['CHART_REGISTRY']}/conclave", f"--version={version()}")
     assert names[0] in run("helm", "template", "conclave", *chart, env=environment).stdout
@@ -132,4 +177,7 @@ def test_packaged_chart_renders_like_its_source_folder(files: Path) -> None:
     helm = conda(HELM) / "bin/helm"
     (chart,) = files.glob("*.tgz")
     run(helm, "lint", "--strict", chart)
-    assert run(helm, "template", "conclave", chart).stdout == run(helm, "template", "conclave", REPOSITORY / "Deploy/helm/conclave").stdout
+    assert (
+        run(helm, "template", "conclave", chart).stdout
+        == run(helm, "template", "conclave", REPOSITORY / "Deploy/helm/conclave").stdout
+    )

@@ -1,6 +1,7 @@
 """The runner as shipped: its sandbox works under the systemd service's restrictions, and with only what the image
 contains.
 """
+
 from __future__ import annotations
 
 import json
@@ -27,6 +28,7 @@ pytestmark = pytest.mark.about("runner")
 
 def assert_runner_works(database: Database, environment: dict, folder: Path) -> None:
     """Checks that the runner rotates a database password, and that it unpacks and starts an uploaded program."""
+
     def aws(*words: str, typed: str = "") -> str:
         return run(sys.executable, "-m", "awscli", "secretsmanager", *words, env=environment, typed=typed).stdout
 
@@ -39,7 +41,12 @@ def assert_runner_works(database: Database, environment: dict, folder: Path) -> 
     aws("create-secret", "--name=app", "--secret-string=file:///dev/stdin", typed=json.dumps(login))
     function = conclave("function", "create", "app", f"--kind={database.kind}-single-user", "--secret=app")
     assert "TLS, verified" in conclave("rotation", "check", "app", "--function=app")
-    aws("rotate-secret", "--secret-id=app", f"--rotation-lambda-arn={function}", "--rotation-rules=AutomaticallyAfterDays=30")
+    aws(
+        "rotate-secret",
+        "--secret-id=app",
+        f"--rotation-lambda-arn={function}",
+        "--rotation-rules=AutomaticallyAfterDays=30",
+    )
     wait_for(lambda: "LastRotatedDate" in aws("describe-secret", "--secret-id=app"), 60, "the rotation")
     assert not database.accepts(login)
 
@@ -57,7 +64,9 @@ def test_node_package_has_no_runner_dependencies(files: Path, package: Path) -> 
     assert {"libexec/conclave/conclave-database", "share/doc/conclave/conclave-runner.service"} <= names
 
 
-def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], Machine], files: Path, package: Path, tmp_path: Path) -> None:
+def test_the_manual_leads_to_a_service_that_rotates(
+    make_machine: Callable[[], Machine], files: Path, package: Path, tmp_path: Path
+) -> None:
     machine = make_machine()
     for one in (package, *files.glob("conclave-runner_*.deb")):
         machine.install(one)
@@ -71,7 +80,9 @@ def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], M
     home = machine.root / "root"
     (home / "conclave-ca.pem").write_bytes((machine.root / "var/lib/conclave/tls/ca.pem").read_bytes())
     environment = {
-        "PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}", "AWS_ENDPOINT_URL": "https://127.0.0.1:8443", "AWS_DEFAULT_REGION": REGION,
+        "PATH": f"{Path(sys.executable).parent}:{ENVIRONMENT['PATH']}",
+        "AWS_ENDPOINT_URL": "https://127.0.0.1:8443",
+        "AWS_DEFAULT_REGION": REGION,
         "AWS_CA_BUNDLE": str(home / "conclave-ca.pem"),
         **{f"AWS_{name.upper()}": json.loads(output)[name] for name in ("access_key_id", "secret_access_key")},
     }
@@ -84,7 +95,9 @@ def test_the_manual_leads_to_a_service_that_rotates(make_machine: Callable[[], M
         try:
             assert_runner_works(database, environment, tmp_path)
         finally:
-            print(output_of(machine, "journalctl", "--unit=conclave-runner", "--no-pager", "--lines=20", "--output=cat"))
+            print(
+                output_of(machine, "journalctl", "--unit=conclave-runner", "--no-pager", "--lines=20", "--output=cat")
+            )
 
     assert machine.run("systemd-analyze", "verify", "--man=no", "conclave-runner.service").stdout == ""
     process = output_of(machine, "systemctl", "show", "--property=MainPID", "--value", "conclave-runner")
@@ -110,13 +123,20 @@ def test_runner_image_rotates_a_password(files: Path, tmp_path: Path, request: p
         (root / "databases.pem").write_bytes(database.authority.file.read_bytes())
         (volume,) = config["Volumes"]
         user, group = map(int, config["User"].split(":"))
-        variables = {name: environment[name] for name in ("AWS_ENDPOINT_URL", "AWS_DEFAULT_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+        variables = {
+            name: environment[name]
+            for name in ("AWS_ENDPOINT_URL", "AWS_DEFAULT_REGION", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+        }
         # Use bwrap, because the kernel does not allow creating a user namespace inside a chroot.
         container = ["bwrap", "--die-with-parent", "--ro-bind", folder, "/", "--bind", folder + volume, volume]
         container += ["--bind", "/proc", "/proc", "--dev", "/dev"]
         with subprocess.Popen(
-            [*container, *config["Entrypoint"], *config["Cmd"], "--ca-bundle=/ca.pem", "--trust-file=/databases.pem"], cwd="/",
-            env={**dict(line.split("=", 1) for line in config["Env"]), **variables}, user=user, group=group, extra_groups=[],
+            [*container, *config["Entrypoint"], *config["Cmd"], "--ca-bundle=/ca.pem", "--trust-file=/databases.pem"],
+            cwd="/",
+            env={**dict(line.split("=", 1) for line in config["Env"]), **variables},
+            user=user,
+            group=group,
+            extra_groups=[],
         ) as runner:
             try:
                 assert_runner_works(database, environment, tmp_path)

@@ -1,4 +1,5 @@
 """Seals under the packaged service's systemd sandbox, set up as docs/run/seals.md describes."""
+
 from __future__ import annotations
 
 import re
@@ -32,11 +33,22 @@ def setup_commands(heading: str) -> str:
 def test_service_unseals_with_a_credential_a_tpm_and_shares(make_machine: Callable[[], Machine], package: Path) -> None:
     machine = make_machine()
     machine.install(package)
-    machine.run("apt-get", "install", "--yes", "--no-install-recommends", "openssl", "tpm2-openssl", "swtpm", "libtss2-tcti-swtpm0")
+    machine.run(
+        "apt-get",
+        "install",
+        "--yes",
+        "--no-install-recommends",
+        "openssl",
+        "tpm2-openssl",
+        "swtpm",
+        "libtss2-tcti-swtpm0",
+    )
     machine.boot()
 
     def operator(words: str, **options) -> str:
-        return machine.run("sudo", "--user=conclave", "conclave", "operator", *words.split(), "--data-dir=/var/lib/conclave", **options).stdout
+        return machine.run(
+            "sudo", "--user=conclave", "conclave", "operator", *words.split(), "--data-dir=/var/lib/conclave", **options
+        ).stdout
 
     def restart(script: str = "systemctl restart conclave", until: str = "address") -> None:
         machine.run("sh", "-ec", script)

@@ -1,4 +1,5 @@
 """The shipped images and package provide the system's certificate authorities, and the program trusts them."""
+
 from __future__ import annotations
 
 import os
@@ -25,6 +26,7 @@ def serving(authority: Authority, answer: Callable[[], tuple[int, bytes]]) -> It
     """Runs an HTTPS server on loopback that responds to every request with the status and body from `answer`. Yields
     its URL.
     """
+
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -53,12 +55,21 @@ def test_image_trusts_the_cas_in_its_bundle(files: Path, image: str, tmp_path: P
     root = tmp_path / "root"
     config = unpack_image(files, image, tmp_path, root)
     public = ssl.create_default_context(cafile=root / BUNDLE).get_ca_certs()
-    assert {"Amazon Root CA 1", "ISRG Root X1"} <= {value for one in public for part in one["subject"] for _, value in part}
+    assert {"Amazon Root CA 1", "ISRG Root X1"} <= {
+        value for one in public for part in one["subject"] for _, value in part
+    }
     assert (root / "var/lib/dpkg/status.d/ca-certificates").exists()
 
     company = Authority(tmp_path)
-    with serving(company, lambda: (400, b'{"__type": "AccessDeniedException", "Message": "the server was reached"}')) as url:
-        variables = {"AWS_ENDPOINT_URL": url, "AWS_REGION": REGION, "AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "example"}
+    with serving(
+        company, lambda: (400, b'{"__type": "AccessDeniedException", "Message": "the server was reached"}')
+    ) as url:
+        variables = {
+            "AWS_ENDPOINT_URL": url,
+            "AWS_REGION": REGION,
+            "AWS_ACCESS_KEY_ID": "AKIAEXAMPLE",
+            "AWS_SECRET_ACCESS_KEY": "example",
+        }
 
         def call() -> str:
             return run_in_image(root, config, "rotation", "show", "a", check=False, **variables)

@@ -1,6 +1,7 @@
 """Fixtures: one Kubernetes cluster for all tests, with the image and chart that ./Deploy/build packages from the
 executable under test.
 """
+
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
@@ -26,7 +27,14 @@ def chart(cluster: Kubernetes, tmp_path_factory: pytest.TempPathFactory) -> Path
     """Builds the chart and the image, loads the image into the cluster, and returns the chart's path."""
     dist = tmp_path_factory.mktemp("dist")
     # Skip compressing the Debian packages: it is the slowest step, and these tests do not install them.
-    run("env", "--unset=IMAGE_REGISTRY", "DPKG_DEB_COMPRESSOR_TYPE=none", f"CONCLAVE_BINARY={executable()}", REPOSITORY / "Deploy/build", dist)
+    run(
+        "env",
+        "--unset=IMAGE_REGISTRY",
+        "DPKG_DEB_COMPRESSOR_TYPE=none",
+        f"CONCLAVE_BINARY={executable()}",
+        REPOSITORY / "Deploy/build",
+        dist,
+    )
     cluster.load_image(*dist.glob("conclave-[0-9]*-image-*.tar"))
     (file,) = dist.glob("conclave-*.tgz")
     return file

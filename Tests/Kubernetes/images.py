@@ -1,4 +1,5 @@
 """Builds additional container images from this machine's files, because no registry is reachable."""
+
 from __future__ import annotations
 
 import hashlib
@@ -15,7 +16,9 @@ from pathlib import Path
 from support.kubernetes import run
 
 SDK = ("boto3", "botocore", "dateutil", "jmespath", "s3transfer", "six", "urllib3")
-UNNEEDED = re.compile(r"/(test|site-packages|idlelib|config-[^/]+|botocore/data/(?!sts|secretsmanager)[^/.]+)$|\.opt-\d\.pyc$")
+UNNEEDED = re.compile(
+    r"/(test|site-packages|idlelib|config-[^/]+|botocore/data/(?!sts|secretsmanager)[^/.]+)$|\.opt-\d\.pyc$"
+)
 
 
 def add_bytes(archive: tarfile.TarFile, name: str, content: bytes) -> None:
@@ -30,7 +33,11 @@ def make_image(folder: Path, name: str, files: dict[str, Path], config: dict) ->
 
     `files` maps paths in the image to their sources. The shared libraries that they need are added automatically.
     """
-    programs = [path for source in files.values() for path in ([source] if source.is_file() else source.glob("lib-dynload/*.so"))]
+    programs = [
+        path
+        for source in files.values()
+        for path in ([source] if source.is_file() else source.glob("lib-dynload/*.so"))
+    ]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True).stdout
     libraries = {path: Path(path) for path in re.findall(r"(/\S+) \(0x", linked)}
 
@@ -45,14 +52,20 @@ def make_image(folder: Path, name: str, files: dict[str, Path], config: dict) ->
         for path, source in (files | libraries).items():
             content.add(source, path, filter=normalize)
     described = {
-        "architecture": run("dpkg", "--print-architecture").strip(), "os": "linux", "config": config,
+        "architecture": run("dpkg", "--print-architecture").strip(),
+        "os": "linux",
+        "config": config,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.getbuffer()).hexdigest()}"]},
     }
     file = folder / f"{name.replace(':', '-')}.tar"
     with tarfile.open(file, "w") as archive:
         add_bytes(archive, "layer.tar", layer.getvalue())
         add_bytes(archive, "config.json", json.dumps(described).encode())
-        add_bytes(archive, "manifest.json", json.dumps([{"Config": "config.json", "RepoTags": [name], "Layers": ["layer.tar"]}]).encode())
+        add_bytes(
+            archive,
+            "manifest.json",
+            json.dumps([{"Config": "config.json", "RepoTags": [name], "Layers": ["layer.tar"]}]).encode(),
+        )
     return file
 
 

@@ -2,6 +2,7 @@
 
 usage: load.py STOP RESULT     with the AWS settings in the environment, AWS_MAX_ATTEMPTS included
 """
+
 from __future__ import annotations
 
 import json
@@ -42,16 +43,29 @@ def work(client: Any, name: str, stop: Path) -> tuple[list[float], list[str]]:
 
 def main(stop: Path, result: Path) -> None:
     config = Config(retries={"mode": "standard"}, connect_timeout=10, read_timeout=30)
-    clients = {f"load/{uuid.uuid4().hex[:8]}/{number}": boto3.client("secretsmanager", config=config) for number in range(CLIENTS)}
+    clients = {
+        f"load/{uuid.uuid4().hex[:8]}/{number}": boto3.client("secretsmanager", config=config)
+        for number in range(CLIENTS)
+    }
     for name, client in clients.items():
         client.create_secret(Name=name, SecretString=name)
     # The first client opens a new connection for each request; the others reuse theirs.
-    next(iter(clients.values())).meta.events.register("before-send", lambda request, **_: request.headers.update(Connection="close"))
+    next(iter(clients.values())).meta.events.register(
+        "before-send", lambda request, **_: request.headers.update(Connection="close")
+    )
     result.touch()
     with ThreadPoolExecutor(CLIENTS) as pool:
         done = list(pool.map(lambda name: work(clients[name], name, stop), clients))
     seconds = [one for some, _ in done for one in some]
-    result.write_text(json.dumps({"requests": 3 * len(seconds), "slowest": max(seconds), "failures": [one for _, some in done for one in some]}))
+    result.write_text(
+        json.dumps(
+            {
+                "requests": 3 * len(seconds),
+                "slowest": max(seconds),
+                "failures": [one for _, some in done for one in some],
+            }
+        )
+    )
 
 
 if __name__ == "__main__":

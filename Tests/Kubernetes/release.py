@@ -1,4 +1,5 @@
 """Administers the Helm release `conclave` in the namespace `conclave`."""
+
 from __future__ import annotations
 
 import base64
@@ -35,7 +36,8 @@ class Release:
     # -- Kubernetes
 
     def shell(self, script: str, **variables: str) -> str:
-        """Runs a shell script with `conclave` available, and with the administrator's key once `sign_in` has loaded it.
+        """Runs a shell script with `conclave` available, and with the administrator's key once `sign_in` has
+        loaded it.
         """
         program = f'conclave() {{ {shlex.quote(executable())} "$@"; }}'
         return self.kubernetes.shell(f"{program}\n{script}", self.folder, **self.client_settings, **variables)
@@ -58,7 +60,10 @@ class Release:
         return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in self.find(f"pods {NODES}").get("items", [])}
 
     def make_namespace(self) -> None:
-        self.shell("kubectl create namespace conclave; kubectl label namespace conclave pod-security.kubernetes.io/enforce=restricted")
+        self.shell(
+            "kubectl create namespace conclave; kubectl label namespace conclave "
+            "pod-security.kubernetes.io/enforce=restricted"
+        )
 
     def delete_namespace(self) -> None:
         # Delete the pods first: while a namespace has pods, Kubernetes rechecks it only after half their grace period.
@@ -99,19 +104,27 @@ class Release:
     def trust(self, key: dict[str, str]) -> None:
         """Saves the cluster's CA and this access key for later client calls."""
         (self.folder / "authority.pem").write_text(self.find("configmap conclave-authority")["data"]["ca.pem"])
-        place = {"AWS_ENDPOINT_URL": "https://conclave.conclave.svc:8443", "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1"}
+        place = {
+            "AWS_ENDPOINT_URL": "https://conclave.conclave.svc:8443",
+            "AWS_REGION": "us-east-1",
+            "AWS_DEFAULT_REGION": "us-east-1",
+        }
         self.client_settings = {**place, "AWS_CA_BUNDLE": str(self.folder / "authority.pem"), **key}
 
     def ask(self, command: str, pod: str = "conclave-0") -> dict:
         """Runs a `conclave` command in a pod and returns its JSON output, or an empty dict while the node does not
         respond.
         """
-        return json.loads(self.kubectl(f"exec {pod} --container=conclave -- conclave {command} --format json 2>/dev/null || true") or "{}")
+        return json.loads(
+            self.kubectl(f"exec {pod} --container=conclave -- conclave {command} --format json 2>/dev/null || true")
+            or "{}"
+        )
 
     def wait_for_nodes(self, count: int) -> set[int]:
         """Waits until `count` pods are ready and the cluster has exactly `count` members, all reachable voters. Returns
         their IDs.
         """
+
         def voters() -> set[int]:
             if len(self.pods()) != count or self.find("statefulset conclave")["status"].get("readyReplicas") != count:
                 return set()
@@ -127,7 +140,11 @@ class Release:
         value = new_value()
         self.shell(f'printf %s "$VALUE" | conclave secret set {name}', VALUE=value)
         self.stored[name] = value
-        wrong = [name for name, value in self.stored.items() if self.shell(f"conclave secret get {name}").rstrip("\n") != value]
+        wrong = [
+            name
+            for name, value in self.stored.items()
+            if self.shell(f"conclave secret get {name}").rstrip("\n") != value
+        ]
         assert not wrong, wrong
 
     @contextmanager
@@ -139,12 +156,17 @@ class Release:
         for file in (stop, result):
             file.unlink(missing_ok=True)
         command = f"exec '{sys.executable}' '{Path(__file__).with_name('load.py')}' {stop} {result}"
-        with self.kubernetes.background("load", command, **self.client_settings, AWS_MAX_ATTEMPTS=str(attempts)) as process:
+        with self.kubernetes.background(
+            "load", command, **self.client_settings, AWS_MAX_ATTEMPTS=str(attempts)
+        ) as process:
             wait_for(lambda: result.exists() or process.poll() is not None, 60, "the load to begin")
             yield
             stop.touch()
             assert process.wait(90) == 0, (self.kubernetes.folder / "load.log").read_text()
         seen = json.loads(result.read_text())
         retries = "with" if attempts > 1 else "without"
-        say(f"{seen['requests']} requests {retries} retries, {len(seen['failures'])} failed; slowest write and read: {seen['slowest']:.1f} s")
+        say(
+            f"{seen['requests']} requests {retries} retries, {len(seen['failures'])} failed; "
+            f"slowest write and read: {seen['slowest']:.1f} s"
+        )
         assert not seen["failures"], seen["failures"]

@@ -1,4 +1,5 @@
 """SeaweedFS as the S3 server. It runs outside Kubernetes, so it survives the deletion of a namespace."""
+
 from __future__ import annotations
 
 import json
@@ -39,7 +40,9 @@ class Store:
 
     def snapshots(self, release: Release) -> list[dict]:
         """Lists the stored snapshots as a machine without a node would."""
-        options = f"--s3-endpoint-url {ENDPOINT} --s3-ca-file {self.authority.file} --s3-credentials-file {self.credentials}"
+        options = (
+            f"--s3-endpoint-url {ENDPOINT} --s3-ca-file {self.authority.file} --s3-credentials-file {self.credentials}"
+        )
         return json.loads(release.shell(f"conclave operator snapshot list {URL} {options} --format json"))["snapshots"]
 
 
@@ -48,9 +51,13 @@ def serving(kubernetes: Kubernetes, folder: Path) -> Iterator[Store]:
     store = Store(folder)
     command = seaweedfs_command(folder, ADDRESS, *store.authority.issue(hosts=f"IP:{ADDRESS}"), store.secret, PORTS)
     with kubernetes.background("weed", f"exec {shlex.join(command)}", folder) as process:
+
         def has_bucket() -> bool:
             assert process.poll() is None, (kubernetes.folder / "weed.log").read_text()[-3000:]
-            script = f"aws s3 mb s3://backups --endpoint-url {ENDPOINT} --region us-east-1 --ca-bundle {store.authority.file} || true"
+            script = (
+                f"aws s3 mb s3://backups --endpoint-url {ENDPOINT} --region us-east-1 "
+                f"--ca-bundle {store.authority.file} || true"
+            )
             return "make_bucket: " in kubernetes.shell(script, AWS_SHARED_CREDENTIALS_FILE=str(store.credentials))
 
         wait_for(has_bucket, 120, "the S3 server", every=2)

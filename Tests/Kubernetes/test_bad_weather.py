@@ -1,6 +1,7 @@
 """Interrupted installs and lost pods or volumes must not lose a secret, replace the seal key, or create a second
 cluster.
 """
+
 from __future__ import annotations
 
 import shutil
@@ -29,9 +30,13 @@ def has_second_node(release: Release) -> bool:
 # Install steps with their conditions. Each condition stays true once its step is reached.
 STEPS: dict[str, Callable[[Release], object]] = {
     "the pods exist": lambda release: release.pods(),
-    "a pod has reported its empty volume": lambda release: "conclave/empty-" in progress(release) or release.secret("conclave-seal"),
+    "a pod has reported its empty volume": lambda release: (
+        "conclave/empty-" in progress(release) or release.secret("conclave-seal")
+    ),
     "the seal key exists": lambda release: release.secret("conclave-seal"),
-    "the first node may be made": lambda release: "conclave/founding" in progress(release) or "ca.pem" in progress(release),
+    "the first node may be made": lambda release: (
+        "conclave/founding" in progress(release) or "ca.pem" in progress(release)
+    ),
     "the first node leads": lambda release: "ca.pem" in progress(release),
     "another node joins": has_second_node,
 }
@@ -41,7 +46,10 @@ def identity(release: Release) -> tuple[str, ...]:
     """Returns what must be created only once: the UIDs of the Secrets, and the CA. An entry is empty if it does not
     exist yet.
     """
-    secrets = [release.find(f"secret {name}").get("metadata", {}).get("uid", "") for name in ("conclave-seal", "conclave-admin")]
+    secrets = [
+        release.find(f"secret {name}").get("metadata", {}).get("uid", "")
+        for name in ("conclave-seal", "conclave-admin")
+    ]
     return (*secrets, release.find("configmap conclave-authority").get("data", {}).get("ca.pem", "").strip())
 
 
@@ -61,7 +69,9 @@ class TestInterruptedInstall:
     def test_install_succeeds_after_helm_is_killed_at_each_step(self, release: Release) -> None:
         seen = []
         for step, is_reached in STEPS.items():
-            with release.kubernetes.background("helm", f"exec helm --namespace=conclave install conclave {release.chart} --wait"):
+            with release.kubernetes.background(
+                "helm", f"exec helm --namespace=conclave install conclave {release.chart} --wait"
+            ):
                 # Wait for the StatefulSet first: a Secret from the previous round may satisfy the condition before Helm
                 # has a release to uninstall.
                 wait_for(lambda: release.find("statefulset conclave"), SECONDS, "the StatefulSet", every=0.2)
@@ -77,7 +87,9 @@ class TestInterruptedInstall:
 class TestLosses:
     def test_install_survives_stopping_helm_and_killing_all_pods_at_each_step(self, release: Release) -> None:
         seen = []
-        with release.kubernetes.background("helm", f"exec helm --namespace=conclave install conclave {release.chart} --wait") as helm:
+        with release.kubernetes.background(
+            "helm", f"exec helm --namespace=conclave install conclave {release.chart} --wait"
+        ) as helm:
             wait_for(release.pods, SECONDS, "the pods", every=0.2)
             helm.terminate()
             assert helm.wait(60) != 0
@@ -124,7 +136,12 @@ class TestLosses:
         release.kubectl("delete pvc/data-conclave-0 secret/conclave-seal")
         release.helm(f"install conclave {release.chart}")
         log = "logs --selector=app.kubernetes.io/name=conclave-bootstrap 2>&1 || true"
-        wait_for(lambda: "conclave/empty-0" in progress(release) and "from your copy" in release.kubectl(log), SECONDS, "the job's advice", every=1)
+        wait_for(
+            lambda: "conclave/empty-0" in progress(release) and "from your copy" in release.kubectl(log),
+            SECONDS,
+            "the job's advice",
+            every=1,
+        )
         assert not release.find("secret conclave-seal") and "conclave/founding" not in progress(release)
 
         release.kubectl("create secret generic conclave-seal --from-file=seal.key")
@@ -135,12 +152,25 @@ class TestLosses:
 
 
 class TestAdoption:
-    def test_chart_adopts_and_upgrades_a_plain_manifest_cluster_under_load(self, release: Release, tmp_path: Path) -> None:
+    def test_chart_adopts_and_upgrades_a_plain_manifest_cluster_under_load(
+        self, release: Release, tmp_path: Path
+    ) -> None:
         """The adopted cluster runs the previous release, if that executable is available."""
-        last = subprocess.run([REPOSITORY / "Cluster/previous", "--last"], capture_output=True, text=True).stdout.strip() or executable()
+        last = (
+            subprocess.run([REPOSITORY / "Cluster/previous", "--last"], capture_output=True, text=True).stdout.strip()
+            or executable()
+        )
         release.kubernetes.load_image(node_image(tmp_path, "conclave:last", Path(last)))
         manifests = shutil.copytree(REPOSITORY / "Deploy/kubernetes", tmp_path / "manifests")
-        run("sed", "-i", "-E", "s/(image conclave:|newTag: )[0-9.]+/\\1last/", "first-node.yaml", "kustomization.yaml", cwd=manifests)
+        run(
+            "sed",
+            "-i",
+            "-E",
+            "s/(image conclave:|newTag: )[0-9.]+/\\1last/",
+            "first-node.yaml",
+            "kustomization.yaml",
+            cwd=manifests,
+        )
         # The manual's steps create the namespace themselves.
         release.delete_namespace()
         release.trust(Installation(release.kubernetes, manifests).key)

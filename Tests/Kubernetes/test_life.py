@@ -1,6 +1,7 @@
 """One cluster's life cycle, from `helm install` to a restore from S3. Commands come from the manual wherever it has
 them.
 """
+
 from __future__ import annotations
 
 import json
@@ -60,9 +61,13 @@ def follow_notes(release: Release) -> None:
 
 def start_applications(release: Release) -> None:
     """Starts the example pods from docs/use/pods.md, one for each method of reading a secret."""
-    ((plain, _), (command,), (sidecar,)) = (blocks(PODS, title) for title in ("With an SDK", "With `conclave run`", "With the agent"))
+    ((plain, _), (command,), (sidecar,)) = (
+        blocks(PODS, title) for title in ("With an SDK", "With `conclave run`", "With the agent")
+    )
     for method, text in zip(METHODS, (plain, plain, sidecar)):
-        text = text.replace("registry.example.org/app", "app:1").replace("registry.example.org/conclave", f"conclave:{version()}")
+        text = text.replace("registry.example.org/app", "app:1").replace(
+            "registry.example.org/conclave", f"conclave:{version()}"
+        )
         pod = yaml.safe_load(text)
         pod["metadata"]["name"] = method
         pod["spec"]["containers"][0] |= yaml.safe_load(command) if method == "run" else {}
@@ -73,7 +78,9 @@ def wait_for_password(release: Release, password: str) -> None:
     digest = run("sha256sum", typed=password).split()[0]
     for method in METHODS:
         log = f"kubectl --namespace=shop logs {method} --container=app --tail=1 2>/dev/null || true"
-        wait_for(lambda log=log: release.shell(log).strip() == digest, 120, f"the password in the pod '{method}'", every=1)
+        wait_for(
+            lambda log=log: release.shell(log).strip() == digest, 120, f"the password in the pod '{method}'", every=1
+        )
 
 
 def set_password(release: Release) -> str:
@@ -86,7 +93,9 @@ def set_password(release: Release) -> str:
 class TestLife:
     def test_install_passes_helm_test(self, release: Release) -> None:
         (commands,) = [block for block in blocks("README.md", "Conclave") if "helm install" in block]
-        printed = release.shell(commands.replace("Deploy/helm/conclave", str(release.chart)).replace("registry.example.org/", ""))
+        printed = release.shell(
+            commands.replace("Deploy/helm/conclave", str(release.chart)).replace("registry.example.org/", "")
+        )
         assert re.search(r"Phase:\s+Succeeded", printed)
         nodes = release.wait_for_nodes(3)
         follow_notes(release)
@@ -94,14 +103,27 @@ class TestLife:
         release.check_secrets()
         assert "CreateSecret" in release.kubectl("exec conclave-1 -- conclave audit search --secret my/first")
         assert json.loads(release.shell("aws iam list-roles"))["Roles"] == []
-        say(f"nodes {sorted(nodes)} serve under the level `restricted`, with TLS and the audit trail; `helm test` has passed")
+        say(
+            f"nodes {sorted(nodes)} serve under the level `restricted`, with TLS and "
+            "the audit trail; `helm test` has passed"
+        )
 
     def test_only_the_bootstrap_job_may_write_secrets(self, release: Release) -> None:
         def may(account: str, verb: str) -> bool:
-            return release.kubectl(f"auth can-i {verb} secrets --as=system:serviceaccount:conclave:{account} || true").strip() == "yes"
+            return (
+                release.kubectl(
+                    f"auth can-i {verb} secrets --as=system:serviceaccount:conclave:{account} || true"
+                ).strip()
+                == "yes"
+            )
 
         accounts = [account["metadata"]["name"] for account in release.find("serviceaccounts")["items"]]
-        rights = {(account, verb) for account in accounts for verb in ("create", "update", "patch", "delete") if may(account, verb)}
+        rights = {
+            (account, verb)
+            for account in accounts
+            for verb in ("create", "update", "patch", "delete")
+            if may(account, verb)
+        }
         assert rights == {("conclave-bootstrap", "create")}
 
     def test_pods_read_a_secret_with_their_own_identity(self, release: Release, tmp_path: Path) -> None:
@@ -115,7 +137,10 @@ class TestLife:
         say("by boto3, by `conclave run` and by the agent; each has followed a change")
 
         other_token = "kubectl --namespace=shop create token default --audience=sts.amazonaws.com >token"
-        assume = "aws sts assume-role-with-web-identity --role-session-name other --web-identity-token file://token --role-arn"
+        assume = (
+            "aws sts assume-role-with-web-identity --role-session-name other "
+            "--web-identity-token file://token --role-arn"
+        )
         role = release.shell("aws iam get-role --role-name app --query Role.Arn --output text").strip()
         assert "AccessDenied" in release.shell(f"{other_token}; {assume} {role} 2>&1 || true")
         release.shell("kubectl --namespace=shop delete pods --all --wait=false")

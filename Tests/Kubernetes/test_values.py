@@ -1,6 +1,7 @@
 """The chart's optional values. The release is installed as Argo CD does it: rendered without cluster access, and
 applied without hooks.
 """
+
 from __future__ import annotations
 
 import json
@@ -19,21 +20,32 @@ from support.waiting import wait_for
 
 KMS = f"https://{ADDRESS}:7443"
 NAMES = "DNS:conclave.conclave.svc,DNS:conclave-nodes.conclave.svc"
-SIGN_IN = {"issuer": f"https://{ADDRESS}:7445", "clientId": "conclave", "clientSecret": "sign-in", "publicUrl": "https://conclave.conclave.svc:8443"}
+SIGN_IN = {
+    "issuer": f"https://{ADDRESS}:7445",
+    "clientId": "conclave",
+    "clientSecret": "sign-in",
+    "publicUrl": "https://conclave.conclave.svc:8443",
+}
 
 
 @pytest.fixture(scope="class")
 def values(release: Release) -> Iterator[dict]:
-    """The chart values, which the tests modify in turn. A one-node Conclave cluster outside Kubernetes acts as the KMS.
+    """The chart values, which the tests modify in turn. A one-node Conclave cluster outside Kubernetes acts
+    as the KMS.
     """
     place = f"--data-dir {release.folder}/kms --listen {ADDRESS}:7443 --peer-listen {ADDRESS}:7444"
     key = json.loads(release.shell(f"conclave operator init --region us-east-1 {place} --format json"))
     credentials = release.folder / "credentials"
     credentials.touch(0o600)
-    credentials.write_text("[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(**key))
+    credentials.write_text(
+        "[default]\naws_access_key_id = {access_key_id}\naws_secret_access_key = {secret_access_key}\n".format(**key)
+    )
     with release.kubernetes.background("kms", f"exec {shlex.quote(executable())} serve {place}"):
         wait_for((release.folder / "kms/address").exists, 60, "the KMS")
-        create = f"aws kms create-key --endpoint-url {KMS} --region us-east-1 --ca-bundle kms/tls/ca.pem --query KeyMetadata.Arn --output text"
+        create = (
+            f"aws kms create-key --endpoint-url {KMS} --region us-east-1 --ca-bundle "
+            "kms/tls/ca.pem --query KeyMetadata.Arn --output text"
+        )
         arn = release.shell(create, AWS_SHARED_CREDENTIALS_FILE=str(credentials)).strip()
         release.kubectl("create secret generic kms --from-file=credentials")
         release.kubectl("create configmap kms --from-file=kms/tls/ca.pem")
@@ -43,8 +55,18 @@ def values(release: Release) -> Iterator[dict]:
         claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "backups"}, "spec": spec}
         release.kubectl(f"create --filename=- <<<{shlex.quote(json.dumps(claim))}")
         yield {
-            "seal": {"kms": {"endpoint": KMS, "region": "us-east-1", "keyId": arn, "credentialsSecret": "kms", "caConfigMap": "kms"}},
-            "tls": {"existingSecret": "certificate"}, "signIn": SIGN_IN, "backups": {"existingClaim": "backups"},
+            "seal": {
+                "kms": {
+                    "endpoint": KMS,
+                    "region": "us-east-1",
+                    "keyId": arn,
+                    "credentialsSecret": "kms",
+                    "caConfigMap": "kms",
+                }
+            },
+            "tls": {"existingSecret": "certificate"},
+            "signIn": SIGN_IN,
+            "backups": {"existingClaim": "backups"},
         }
 
 
@@ -57,7 +79,9 @@ def issue(release: Release, company: Authority) -> Path:
     """Issues a certificate and stores it in a Secret, as cert-manager does."""
     certificate, key = company.issue(hosts=NAMES)
     files = f"--from-file=tls.crt={certificate} --from-file=tls.key={key} --from-file=ca.crt={company.file}"
-    release.kubectl(f"create secret generic certificate {files} --dry-run=client --output=yaml | kubectl apply --filename=-")
+    release.kubectl(
+        f"create secret generic certificate {files} --dry-run=client --output=yaml | kubectl apply --filename=-"
+    )
     return certificate
 
 
@@ -71,6 +95,7 @@ def sync(release: Release, values: dict) -> None:
 
 def wait_for_kms_only_seal(release: Release) -> None:
     for pod in release.pods():
+
         def kinds(pod: str = pod) -> list[str]:
             return [seal["kind"] for seal in release.ask("operator seal list", pod)]
 
@@ -86,7 +111,9 @@ def is_sign_in_enabled(release: Release) -> bool:
 
 
 class TestValues:
-    def test_install_with_a_kms_a_certificate_and_sign_in(self, release: Release, values: dict, company: Authority) -> None:
+    def test_install_with_a_kms_a_certificate_and_sign_in(
+        self, release: Release, values: dict, company: Authority
+    ) -> None:
         issue(release, company)
         sync(release, values)
         release.wait_for_nodes(3)
@@ -99,24 +126,35 @@ class TestValues:
 
     def test_second_sync_changes_nothing(self, release: Release, values: dict) -> None:
         def versions() -> tuple:
-            return release.pods(), release.kubectl("get secrets,configmaps,jobs --output=jsonpath='{.items[*].metadata.resourceVersion}'")
+            return release.pods(), release.kubectl(
+                "get secrets,configmaps,jobs --output=jsonpath='{.items[*].metadata.resourceVersion}'"
+            )
 
         before = versions()
         sync(release, values)
         assert versions() == before
 
-    def test_a_renewed_certificate_is_served_and_a_new_ca_is_published(self, release: Release, company: Authority) -> None:
+    def test_a_renewed_certificate_is_served_and_a_new_ca_is_published(
+        self, release: Release, company: Authority
+    ) -> None:
         pods = release.pods()
         certificate = issue(release, company).read_text()
         # Annotating a pod makes the kubelet refresh its mounts immediately.
         release.kubectl("annotate pods --all renewed=true")
         for pod in pods:
             show = f"openssl s_client -connect {pod}.conclave-nodes.conclave.svc:8443 </dev/null 2>/dev/null || true"
-            wait_for(lambda show=show: certificate in release.shell(show), SECONDS, f"the new certificate of {pod}", every=1)
+            wait_for(
+                lambda show=show: certificate in release.shell(show), SECONDS, f"the new certificate of {pod}", every=1
+            )
         assert release.pods() == pods
 
         release.kubectl("exec conclave-0 -- conclave operator rotate-authority")
-        wait_for(lambda: release.find("configmap conclave-authority")["data"]["ca.pem"].count("BEGIN") == 2, 30, "both CAs", every=1)
+        wait_for(
+            lambda: release.find("configmap conclave-authority")["data"]["ca.pem"].count("BEGIN") == 2,
+            30,
+            "both CAs",
+            every=1,
+        )
         release.kubectl("exec conclave-0 -- conclave operator rotate-authority --finish")
 
     def test_scaling_to_one_node_and_back_keeps_all_secrets(self, release: Release, values: dict) -> None:
@@ -148,7 +186,11 @@ class TestValues:
         assert not is_sign_in_enabled(release)
 
         def findings() -> list[dict]:
-            return [finding for finding in release.ask("status").get("findings", []) if finding["code"] == "chart-not-applied"]
+            return [
+                finding
+                for finding in release.ask("status").get("findings", [])
+                if finding["code"] == "chart-not-applied"
+            ]
 
         (finding,) = wait_for(findings, 60, "the finding", every=2)
         assert finding["subject"] == "backups" and "--every" in finding["text"]

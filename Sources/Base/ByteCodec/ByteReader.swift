@@ -51,7 +51,9 @@ public struct ByteReader {
 
     /// Reads a big-endian integer.
     @inlinable
-    public mutating func number<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure) -> Number {
+    public mutating func number<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure)
+        -> Number
+    {
         Number(bigEndian: try take(MemoryLayout<Number>.size).loadUnaligned(as: Number.self))
     }
 
@@ -112,7 +114,9 @@ public struct ByteReader {
     @inlinable public mutating func bytes(_ count: Int) throws(DecodingFailure) -> [UInt8] { [UInt8](try take(count)) }
 
     /// Reads the bytes up to the position of `ahead`, a look-ahead copy of this reader.
-    public mutating func bytes(until ahead: ByteReader) throws(DecodingFailure) -> [UInt8] { try bytes(ahead.offset - offset) }
+    public mutating func bytes(until ahead: ByteReader) throws(DecodingFailure) -> [UInt8] {
+        try bytes(ahead.offset - offset)
+    }
 
     /// Reads all remaining bytes.
     @inlinable
@@ -129,7 +133,8 @@ public struct ByteReader {
 
     /// Skips a length-prefixed field, and returns its range relative to the start of the input.
     @inlinable @discardableResult
-    public mutating func skipField(length: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> Range<Int> {
+    public mutating func skipField(length: LengthForm = .varint, max: Int = .max) throws(DecodingFailure) -> Range<Int>
+    {
         let count = try take(try count(length, max: max)).count
         return (offset - count)..<offset
     }

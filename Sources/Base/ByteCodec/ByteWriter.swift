@@ -64,10 +64,14 @@ extension ByteWriter {
         write(raw: field)
     }
 
-    @inlinable public mutating func write(field: [UInt8], length: LengthForm = .varint) { write(field: field.span.bytes, length: length) }
+    @inlinable public mutating func write(field: [UInt8], length: LengthForm = .varint) {
+        write(field: field.span.bytes, length: length)
+    }
 
     /// Writes the UTF-8 length in bytes, then the text.
-    @inlinable public mutating func write(_ text: String, length: LengthForm = .varint) { write(field: text.utf8.span.bytes, length: length) }
+    @inlinable public mutating func write(_ text: String, length: LengthForm = .varint) {
+        write(field: text.utf8.span.bytes, length: length)
+    }
 
     /// Writes a presence flag, then the value if it is present.
     @inlinable
@@ -78,7 +82,9 @@ extension ByteWriter {
 
     /// Writes the number of values, then each value.
     @inlinable
-    public mutating func write<Value>(list values: [Value], length: LengthForm = .varint, _ body: (inout Self, Value) -> Void) {
+    public mutating func write<Value>(
+        list values: [Value], length: LengthForm = .varint, _ body: (inout Self, Value) -> Void
+    ) {
         write(count: values.count, length)
         for value in values { body(&self, value) }
     }

@@ -21,7 +21,9 @@ public struct ShortBytes: ByteWriter, Sendable {
         precondition(end <= Self.capacity, "the bytes must fit the inline capacity")
         var space = storage.mutableSpan
         bytes.withUnsafeBytes { source in
-            space.withUnsafeMutableBytes { UnsafeMutableRawBufferPointer(rebasing: $0[count..<end]).copyMemory(from: source) }
+            space.withUnsafeMutableBytes {
+                UnsafeMutableRawBufferPointer(rebasing: $0[count..<end]).copyMemory(from: source)
+            }
         }
         count = end
     }

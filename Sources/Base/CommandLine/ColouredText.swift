@@ -19,7 +19,9 @@ package struct ColouredText: Sendable, ExpressibleByStringInterpolation, StringI
     package init(literalCapacity: Int, interpolationCount: Int) {}
 
     package mutating func appendLiteral(_ text: String) { parts.append((text, nil)) }
-    package mutating func appendInterpolation(_ value: some CustomStringConvertible, _ colour: Colour? = nil) { parts.append(("\(value)", colour)) }
+    package mutating func appendInterpolation(_ value: some CustomStringConvertible, _ colour: Colour? = nil) {
+        parts.append(("\(value)", colour))
+    }
     package mutating func appendInterpolation(_ text: Self) { parts += text.parts }
 
     package static func += (left: inout Self, right: Self) { left.parts += right.parts }
@@ -31,10 +33,14 @@ extension FileHandles {
     /// Prints in colour if standard output is a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal has
     /// no colour support.
     package static func print(coloured text: ColouredText) {
-        let hasColours = isatty(STDOUT_FILENO) == 1 && EnvironmentVariables.text("NO_COLOR") == nil && EnvironmentVariables.text("TERM") != "dumb"
+        let hasColours =
+            isatty(STDOUT_FILENO) == 1 && EnvironmentVariables.text("NO_COLOR") == nil
+            && EnvironmentVariables.text("TERM") != "dumb"
         guard hasColours else { return Self.print(text.plain) }
         // Write errors are ignored here; printing the next part of the text reports them.
-        func setColour(_ code: Int) { _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnchanged($0, to: STDOUT_FILENO) } }
+        func setColour(_ code: Int) {
+            _ = Array("\u{1B}[\(code)m".utf8).withUnsafeBytes { writeUnchanged($0, to: STDOUT_FILENO) }
+        }
         for (text, colour) in text.parts {
             if let colour { setColour(colour.rawValue) }
             Self.print(text)

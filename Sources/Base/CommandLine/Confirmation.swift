@@ -17,9 +17,13 @@ package struct Confirmation: ParsableArguments {
     package func run(typing word: String, _ format: OutputFormat, _ step: (_ isConfirmed: Bool) throws -> Void) throws {
         try step(acceptsLoss)
         guard !acceptsLoss, format == .text else { return }
-        guard isatty(STDIN_FILENO) == 1 else { return FileHandles.print("Nothing was changed. To do it, run this again with --accept-data-loss.\n") }
+        guard isatty(STDIN_FILENO) == 1 else {
+            return FileHandles.print("Nothing was changed. To do it, run this again with --accept-data-loss.\n")
+        }
         FileHandles.printToStandardError("To do it, type '\(word)':")
-        guard readLine()?.trimmed == word else { throw CommandFailure(description: "that was not '\(word)'; nothing was changed") }
+        guard readLine()?.trimmed == word else {
+            throw CommandFailure(description: "that was not '\(word)'; nothing was changed")
+        }
         try step(true)
     }
 }

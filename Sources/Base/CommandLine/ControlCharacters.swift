@@ -21,7 +21,9 @@ enum ControlCharacters {
             case .error(let count): return (offset..<offset + count, JSONEscape.byNumber("\u{FFFD}"))
             case .valid(let units):
                 let scalar = Unicode.UTF8.decode(units)
-                if scalar != "\n", contains(scalar) { return (offset..<offset + units.count, JSONEscape.byNumber(scalar)) }
+                if scalar != "\n", contains(scalar) {
+                    return (offset..<offset + units.count, JSONEscape.byNumber(scalar))
+                }
                 offset += units.count
             }
         }

@@ -15,16 +15,22 @@ package enum EnvironmentVariables {
     /// Known variables that are not settings of `serve`: those of other commands, and of the scripts in Cluster/ and
     /// Tests/.
     private static let nonSettingNames: Set<String> = [
-        joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY", "CONCLAVE_CHECK",
-        "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY", "CONCLAVE_PROMTOOL",
+        joinToken, secretAccessKey, kubernetes, "CONCLAVE_ACCESS_KEY_ID", "CONCLAVE_ACCOUNT", "CONCLAVE_BINARY",
+        "CONCLAVE_CHECK",
+        "CONCLAVE_ENDPOINTS", "CONCLAVE_EXPLORE", "CONCLAVE_LONG", "CONCLAVE_NODES", "CONCLAVE_PRODUCTS_ONLY",
+        "CONCLAVE_PROMTOOL",
         "CONCLAVE_REGION", "CONCLAVE_SECOND_ENDPOINT", "CONCLAVE_STATE_DIR", "CONCLAVE_TERRAFORM", "CONCLAVE_VENV",
         "CONCLAVE_CHAOS_SECONDS", "CONCLAVE_RELEASES",
     ]
 
     /// Returns the variable name for a setting: `data-dir` becomes `CONCLAVE_DATA_DIR`.
-    package static func name(of setting: String) -> String { prefix + setting.uppercased().map { $0 == "-" ? "_" : String($0) }.joined() }
+    package static func name(of setting: String) -> String {
+        prefix + setting.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
+    }
 
-    package static func text(_ name: String) -> String? { getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 } }
+    package static func text(_ name: String) -> String? {
+        getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
 
     package static func secret(_ name: String) -> SecretBytes? {
         guard let value = getenv(name), value.pointee != 0 else { return nil }
@@ -60,7 +66,8 @@ package enum EnvironmentVariables {
         let services = names.filter { $0.hasSuffix(marker) }.map { $0.dropLast(marker.count) }
         let known = nonSettingNames.union((settings + ["config"]).map(name))
         return names.filter { name in
-            !known.contains(name) && !services.contains { name.hasPrefix($0 + "_SERVICE_") || name.hasPrefix($0 + "_PORT") }
+            !known.contains(name)
+                && !services.contains { name.hasPrefix($0 + "_SERVICE_") || name.hasPrefix($0 + "_PORT") }
         }.sorted()
     }
 }

@@ -59,5 +59,7 @@ package final class ProgressLine: Sendable {
         }
     }
 
-    private static func send(_ text: String) { _ = Array(text.utf8).withUnsafeBytes { FileHandles.writeUnchanged($0, to: STDERR_FILENO) } }
+    private static func send(_ text: String) {
+        _ = Array(text.utf8).withUnsafeBytes { FileHandles.writeUnchanged($0, to: STDERR_FILENO) }
+    }
 }

@@ -25,7 +25,9 @@ package struct RawSetting: Equatable {
 
     /// Parses the value, adding its text and origin to any error.
     package func parse<Value>(_ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value {
-        do throws(InvalidValue) { return try parser(text) } catch { throw CommandFailure(description: "'\(text)' (\(origin)) \(error.reason)") }
+        do throws(InvalidValue) { return try parser(text) } catch {
+            throw CommandFailure(description: "'\(text)' (\(origin)) \(error.reason)")
+        }
     }
 
     /// The items of a comma-separated list, with surrounding whitespace removed.

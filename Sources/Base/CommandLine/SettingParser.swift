@@ -10,12 +10,15 @@ package enum SettingParser {
     /// Parses a listen address: `host:port`, with an IPv6 address in brackets. Port 0 lets the system choose.
     package static func listener(_ text: String) throws(InvalidValue) -> (host: String, port: Int) {
         let text = text.trimmed
-        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else { throw InvalidValue(malformedAddressReason) }
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
+            throw InvalidValue(malformedAddressReason)
+        }
         let host = text[..<colon]
         // glibc's getaddrinfo(3) treats `*` as no name, which resolves to the loopback address.
         guard !host.isEmpty, host != "*" else {
             throw InvalidValue(
-                "does not say where to listen; for every address of this machine write 0.0.0.0:\(port), or [::]:\(port) to have IPv6 as well")
+                "does not say where to listen; for every address of this machine write 0.0.0.0:\(port), or [::]:\(port) to have IPv6 as well"
+            )
         }
         if host.hasPrefix("["), host.hasSuffix("]") { return (String(host.dropFirst().dropLast()), Int(port)) }
         guard !host.contains(":") else { throw InvalidValue(malformedAddressReason) }
@@ -28,7 +31,8 @@ package enum SettingParser {
             throw InvalidValue("is not an address with a port, like node-2.example:8444 or [::1]:8444")
         }
         guard !isWildcardAddress(address.host) else {
-            throw InvalidValue("stands for every address of a machine, and nobody can dial it; give one address or a name")
+            throw InvalidValue(
+                "stands for every address of a machine, and nobody can dial it; give one address or a name")
         }
         return address
     }
@@ -44,7 +48,9 @@ package enum SettingParser {
     /// Validates a DNS name or an IP address for use in a certificate.
     package static func certificateName(_ text: String) throws(InvalidValue) -> String {
         guard SubjectAlternativeName(host: text) != nil else {
-            throw InvalidValue("is not a DNS name or an IP address; a name with other letters than a to z is written as DNS has it (xn--...)")
+            throw InvalidValue(
+                "is not a DNS name or an IP address; a name with other letters than a to z is written as DNS has it (xn--...)"
+            )
         }
         return text
     }
@@ -52,7 +58,10 @@ package enum SettingParser {
     /// Throws if `region` is not a valid region name for a new cluster.
     package static func checkNewRegion(_ region: String) throws(CommandFailure) {
         guard RegionName.isValid(region) else {
-            throw CommandFailure(description: "'\(region)' is not a region name: give 1 to 64 lower-case letters, digits and hyphens, like us-east-1")
+            throw CommandFailure(
+                description:
+                    "'\(region)' is not a region name: give 1 to 64 lower-case letters, digits and hyphens, like us-east-1"
+            )
         }
     }
 
@@ -63,7 +72,9 @@ package enum SettingParser {
 
     /// Validates the path of an output file, which must not name a directory.
     package static func file(_ text: String) throws(InvalidValue) -> String {
-        guard !text.hasSuffix("/") else { throw InvalidValue("ends in '/', and so it names a directory; give the file's name, too") }
+        guard !text.hasSuffix("/") else {
+            throw InvalidValue("ends in '/', and so it names a directory; give the file's name, too")
+        }
         return try path(text)
     }
 
@@ -83,7 +94,8 @@ package enum SettingParser {
 
     package static func logLevel(_ text: String) throws(InvalidValue) -> Logger.Level {
         guard let level = Logger.Level(rawValue: text.trimmed.lowercased()) else {
-            throw InvalidValue("is not a log level; give \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))")
+            throw InvalidValue(
+                "is not a log level; give \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         return level
     }

@@ -14,17 +14,22 @@ package struct SettingsFile {
         self.path = path
         guard let root = try YAMLReader.read(text, path: path), !root.isNull else { return }
         guard let mapping = root.pairs else {
-            throw CommandFailure(description: "'\(path)' must hold one mapping of setting names to values, like 'listen: 127.0.0.1:8443'")
+            throw CommandFailure(
+                description: "'\(path)' must hold one mapping of setting names to values, like 'listen: 127.0.0.1:8443'"
+            )
         }
         for (key, value) in mapping {
             guard let name = key.text, names.contains(name) else {
                 let known = names.joined(separator: ", ")
-                throw CommandFailure(description: "'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(known)")
+                throw CommandFailure(
+                    description: "'\(path)' has the unknown setting '\(key.text ?? "?")'; known are \(known)")
             }
             guard !value.isNull else { continue }
             let members = lists.contains(name) ? value.items ?? [value] : [value]
             let texts = members.compactMap { $0.text }
-            guard texts.count == members.count else { throw CommandFailure(description: "'\(name)' in '\(path)' must be a single value") }
+            guard texts.count == members.count else {
+                throw CommandFailure(description: "'\(name)' in '\(path)' must be a single value")
+            }
             values[name] = texts.joined(separator: ",")
         }
     }

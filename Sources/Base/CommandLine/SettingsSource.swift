@@ -6,7 +6,9 @@ package struct SettingsSource {
     var variable: (String) -> String?
     var file: SettingsFile?
 
-    package init(flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil }, file: SettingsFile? = nil) {
+    package init(
+        flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil }, file: SettingsFile? = nil
+    ) {
         self.flags = flags
         self.variable = variable
         self.file = file
@@ -20,13 +22,17 @@ package struct SettingsSource {
     }
 
     /// Parses a setting. Returns nil if it is not set.
-    package func read<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value? {
+    package func read<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure)
+        -> Value?
+    {
         guard let setting = rawSetting(name) else { return nil }
         return try setting.parse(parser)
     }
 
     /// Parses each item of a list setting.
-    package func readList<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> [Value] {
+    package func readList<Value>(_ name: String, _ parser: (String) throws(InvalidValue) -> Value)
+        throws(CommandFailure) -> [Value]
+    {
         var values: [Value] = []
         for item in rawSetting(name)?.items ?? [] { values.append(try item.parse(parser)) }
         return values

@@ -4,6 +4,7 @@ extension String {
 
     /// Like ``shellQuoted``, but omits the quotes if they are not needed.
     package var asShellWord: String {
-        !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "%+,-./:=@_".contains($0)) } ? self : shellQuoted
+        !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "%+,-./:=@_".contains($0)) }
+            ? self : shellQuoted
     }
 }

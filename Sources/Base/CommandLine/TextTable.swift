@@ -1,10 +1,14 @@
 /// Formats a table for human-readable output.
 package enum TextTable {
     /// - Parameter rows: Each row must have one cell per header.
-    package static func text(_ headers: [String], _ rows: [[String]]) -> String { coloured(headers, rows) { _, _ in nil }.plain }
+    package static func text(_ headers: [String], _ rows: [[String]]) -> String {
+        coloured(headers, rows) { _, _ in nil }.plain
+    }
 
     /// - Parameter colour: Returns a cell's colour, given its row and column index.
-    package static func coloured(_ headers: [String], _ rows: [[String]], colour: (_ row: Int, _ column: Int) -> ColouredText.Colour?) -> ColouredText {
+    package static func coloured(
+        _ headers: [String], _ rows: [[String]], colour: (_ row: Int, _ column: Int) -> ColouredText.Colour?
+    ) -> ColouredText {
         let lines = ([headers] + rows).map { $0.map(\.asOneLine) }
         let widths = headers.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
         var table: ColouredText = ""

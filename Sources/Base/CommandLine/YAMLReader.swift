@@ -28,7 +28,9 @@ package struct YAMLReader {
         // The parser points to itself, so it must not move.
         let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
         defer { parser.deallocate() }
-        guard yaml_parser_initialize(parser) == 1 else { throw CommandFailure(description: "there is not enough memory to read '\(path)'") }
+        guard yaml_parser_initialize(parser) == 1 else {
+            throw CommandFailure(description: "there is not enough memory to read '\(path)'")
+        }
         defer { yaml_parser_delete(parser) }
         do {
             return try Array(text.utf8).withUnsafeBufferPointer { input throws(Problem) in
@@ -37,13 +39,16 @@ package struct YAMLReader {
                 return try reader.onlyDocument()
             }
         } catch {
-            throw CommandFailure(description: "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
+            throw CommandFailure(
+                description:
+                    "'\(path)' is not valid YAML: line \(error.line): \(error.text)\(advice(for: error, in: text))")
         }
     }
 
     /// Explains two common mistakes: `*:8443` is an alias, and `[::1]:8443` begins a list.
     private static func advice(for problem: Problem, in text: String) -> String {
-        let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(problem.line - 1).first
+        let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).dropFirst(problem.line - 1)
+            .first
         let first = line?.split(separator: ":", maxSplits: 1).last?.first { !$0.isWhitespace }
         return first == "*" || first == "[" ? "; put a value that begins with * or [ into quotes" : ""
     }
@@ -55,7 +60,9 @@ package struct YAMLReader {
             var event = yaml_event_t()
             guard yaml_parser_parse(parser, &event) == 1 else { throw parserProblem }
             defer { yaml_event_delete(&event) }
-            guard event.type == expected else { throw Problem(line: event.start_mark.line + 1, text: "a second document begins; remove its '---'") }
+            guard event.type == expected else {
+                throw Problem(line: event.start_mark.line + 1, text: "a second document begins; remove its '---'")
+            }
         }
         return root.value
     }
@@ -70,13 +77,17 @@ package struct YAMLReader {
         case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT:
             return try next(depth: depth)
         case YAML_ALIAS_EVENT:
-            guard let target = anchors[String(cString: event.data.alias.anchor)] else { throw Problem(line: line, text: "found undefined alias") }
+            guard let target = anchors[String(cString: event.data.alias.anchor)] else {
+                throw Problem(line: line, text: "found undefined alias")
+            }
             try Self.check(depth: depth + target.height, line: line)
             return Subtree(value: target.value, line: line, height: target.height)
         case YAML_SCALAR_EVENT:
             let scalar = event.data.scalar
             let text = String(decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
-            return registerAnchor(Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line), as: scalar.anchor)
+            return registerAnchor(
+                Subtree(value: .scalar(text, isPlain: scalar.style == YAML_PLAIN_SCALAR_STYLE), line: line),
+                as: scalar.anchor)
         case YAML_SEQUENCE_START_EVENT:
             let sequence = try collection(depth: depth + 1, line: line) { .sequence($0.map(\.value)) }
             return registerAnchor(sequence, as: event.data.sequence_start.anchor)
@@ -88,7 +99,9 @@ package struct YAMLReader {
         }
     }
 
-    private mutating func collection(depth: Int, line: Int, _ make: ([Subtree]) throws(Problem) -> YAMLValue) throws(Problem) -> Subtree {
+    private mutating func collection(depth: Int, line: Int, _ make: ([Subtree]) throws(Problem) -> YAMLValue)
+        throws(Problem) -> Subtree
+    {
         try Self.check(depth: depth, line: line)
         var children: [Subtree] = []
         while let child = try next(depth: depth) { children.append(child) }
@@ -101,14 +114,18 @@ package struct YAMLReader {
         var pairs: [(key: YAMLValue, value: YAMLValue)] = []
         var rest = children[...]
         while let key = rest.popFirst(), let value = rest.popFirst() {
-            if let name = key.value.text, !names.insert(name).inserted { throw Problem(line: key.line, text: "'\(name)' appears twice") }
+            if let name = key.value.text, !names.insert(name).inserted {
+                throw Problem(line: key.line, text: "'\(name)' appears twice")
+            }
             pairs.append((key.value, value.value))
         }
         return .mapping(pairs)
     }
 
     private static func check(depth: Int, line: Int) throws(Problem) {
-        guard depth <= depthMax else { throw Problem(line: line, text: "lists and mappings are nested more than \(depthMax) deep") }
+        guard depth <= depthMax else {
+            throw Problem(line: line, text: "lists and mappings are nested more than \(depthMax) deep")
+        }
     }
 
     private mutating func registerAnchor(_ subtree: Subtree, as anchor: UnsafeMutablePointer<UInt8>?) -> Subtree {
@@ -120,7 +137,8 @@ package struct YAMLReader {
         let state = parser.pointee
         // For a forbidden character, libyaml reports an offset instead of a line.
         let linesBefore =
-            state.error == YAML_READER_ERROR ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
+            state.error == YAML_READER_ERROR
+            ? input.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") } : state.problem_mark.line
         return Problem(line: linesBefore + 1, text: state.problem.map { String(cString: $0) } ?? "not enough memory")
     }
 }

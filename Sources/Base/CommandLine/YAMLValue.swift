@@ -8,7 +8,9 @@ package enum YAMLValue: Sendable {
 
     package var text: String? { if case .scalar(let text, _) = self { text } else { nil } }
     package var items: [YAMLValue]? { if case .sequence(let items) = self { items } else { nil } }
-    package var pairs: [(key: YAMLValue, value: YAMLValue)]? { if case .mapping(let pairs) = self { pairs } else { nil } }
+    package var pairs: [(key: YAMLValue, value: YAMLValue)]? {
+        if case .mapping(let pairs) = self { pairs } else { nil }
+    }
 
     /// Whether the value is absent, `~` or `null`, and not in quotes (YAML 1.2.2, section 10.3.2).
     package var isNull: Bool {

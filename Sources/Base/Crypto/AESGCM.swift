@@ -27,7 +27,9 @@ package enum AESGCM {
         let start = output.count
         output.append(contentsOf: repeatElement(0, count: plaintext.byteCount + tagByteCount))
         output.withUnsafeMutableBytes {
-            seal(plaintext, key: key, nonce: nonce, aad: aad, into: UnsafeMutableRawBufferPointer(rebasing: $0[start...]))
+            seal(
+                plaintext, key: key, nonce: nonce, aad: aad, into: UnsafeMutableRawBufferPointer(rebasing: $0[start...])
+            )
         }
         shim_gcm_forget()
     }
@@ -35,7 +37,9 @@ package enum AESGCM {
     /// Writes the ciphertext and tag to `output`, which must have exactly their combined length.
     ///
     /// Only for non-secret plaintext: the key stays in the thread's cipher context until the next message.
-    package static func seal(_ plaintext: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into output: UnsafeMutableRawBufferPointer) {
+    package static func seal(
+        _ plaintext: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into output: UnsafeMutableRawBufferPointer
+    ) {
         check(key, nonce)
         precondition(output.count == plaintext.byteCount + tagByteCount, "the output has room for ciphertext and tag")
         let status = plaintext.withUnsafeBytes { plaintext in
@@ -43,7 +47,8 @@ package enum AESGCM {
                 nonce.withUnsafeBytes { nonce in
                     aad.withUnsafeBytes { aad in
                         shim_gcm_seal(
-                            Algorithms.aes256GCM, key.baseAddress, nonce.baseAddress, aad.baseAddress, CInt(aad.count), plaintext.baseAddress,
+                            Algorithms.aes256GCM, key.baseAddress, nonce.baseAddress, aad.baseAddress, CInt(aad.count),
+                            plaintext.baseAddress,
                             CInt(plaintext.count), output.baseAddress, CInt(tagByteCount))
                     }
                 }
@@ -53,13 +58,16 @@ package enum AESGCM {
     }
 
     private static func check(_ key: RawSpan, _ nonce: RawSpan) {
-        precondition(key.byteCount == keyByteCount && nonce.byteCount == nonceByteCount, "256-bit keys and 96-bit nonces only")
+        precondition(
+            key.byteCount == keyByteCount && nonce.byteCount == nonceByteCount, "256-bit keys and 96-bit nonces only")
     }
 
     /// Decrypts ciphertext and tag.
     ///
     /// - Throws: ``CryptoError/authenticationFailed``, without exposing any plaintext.
-    package static func open(_ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan) throws(CryptoError) -> SecretBytes {
+    package static func open(_ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan) throws(CryptoError)
+        -> SecretBytes
+    {
         guard sealed.byteCount >= tagByteCount else { throw .authenticationFailed }
         var isAuthentic = false
         let plaintext = SecretBytes(count: sealed.byteCount - tagByteCount) {
@@ -73,7 +81,9 @@ package enum AESGCM {
     /// Decrypts data that is not secret or is itself ciphertext, replacing the contents of `plaintext`.
     ///
     /// - Throws: ``CryptoError/authenticationFailed``, without exposing any plaintext.
-    package static func open(_ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into plaintext: inout [UInt8]) throws(CryptoError) {
+    package static func open(
+        _ sealed: RawSpan, key: RawSpan, nonce: RawSpan, aad: RawSpan, into plaintext: inout [UInt8]
+    ) throws(CryptoError) {
         guard sealed.byteCount >= tagByteCount else { throw .authenticationFailed }
         plaintext.removeAll(keepingCapacity: true)
         plaintext.append(contentsOf: repeatElement(0, count: sealed.byteCount - tagByteCount))
@@ -111,7 +121,8 @@ package enum AESGCM {
                 nonce.withUnsafeBytes { nonce in
                     aad.withUnsafeBytes { aad in
                         shim_gcm_open_once(
-                            Algorithms.aes256GCM, key.baseAddress, nonce.baseAddress, aad.baseAddress, CInt(aad.count), sealed.baseAddress,
+                            Algorithms.aes256GCM, key.baseAddress, nonce.baseAddress, aad.baseAddress, CInt(aad.count),
+                            sealed.baseAddress,
                             CInt(count),
                             destination.baseAddress, CInt(tagByteCount))
                     }

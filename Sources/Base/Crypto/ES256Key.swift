@@ -54,7 +54,9 @@ package struct ES256Key: Sendable {
             return d2i_ECDSA_SIG(nil, &start, count)
         }
         defer { ECDSA_SIG_free(signature) }
-        guard let signature, let r = Self.bytes(of: ECDSA_SIG_get0_r(signature)), let s = Self.bytes(of: ECDSA_SIG_get0_s(signature)) else {
+        guard let signature, let r = Self.bytes(of: ECDSA_SIG_get0_r(signature)),
+            let s = Self.bytes(of: ECDSA_SIG_get0_s(signature))
+        else {
             throw .last(.failed, "signing")
         }
         return r + s

@@ -17,14 +17,18 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
             }
         }
         halves = SecretBytes(count: MemoryLayout<shim_hmac_halves>.size) { halves in
-            block.bytes.withPointer { block, _ in shim_hmac_key(halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), block) }
+            block.bytes.withPointer { block, _ in
+                shim_hmac_key(halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), block)
+            }
         }
     }
 
     package init(_ key: SecretBytes) { self.init(key.bytes) }
 
     /// Returns the HMAC of `data` followed by `more`.
-    package func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan()) -> Digest { Digest { authenticate(data, more, into: $0) } }
+    package func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan()) -> Digest {
+        Digest { authenticate(data, more, into: $0) }
+    }
 
     /// Writes the 32-byte HMAC to `out`. Use this when the result is secret.
     func authenticate(_ data: RawSpan, _ more: RawSpan = RawSpan(), into out: UnsafeMutableRawBufferPointer) {
@@ -33,7 +37,8 @@ package struct HMACKey: Sendable, CustomStringConvertible, CustomReflectable {
             data.withUnsafeBytes { data in
                 more.withUnsafeBytes { more in
                     shim_hmac_sha256(
-                        halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), data.baseAddress, data.count, more.baseAddress,
+                        halves.baseAddress?.assumingMemoryBound(to: shim_hmac_halves.self), data.baseAddress,
+                        data.count, more.baseAddress,
                         more.count,
                         out.baseAddress?.bytes)
                 }

@@ -7,8 +7,11 @@ extension SecretBytes {
         let after = Array(after.utf8)
         self.init(count: before.count + secret.count + after.count) { destination in
             destination.copyBytes(from: before)
-            secret.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: destination[before.count...]).copyMemory(from: $0) }
-            UnsafeMutableRawBufferPointer(rebasing: destination[(before.count + secret.count)...]).copyBytes(from: after)
+            secret.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(rebasing: destination[before.count...]).copyMemory(from: $0)
+            }
+            UnsafeMutableRawBufferPointer(rebasing: destination[(before.count + secret.count)...]).copyBytes(
+                from: after)
         }
     }
 

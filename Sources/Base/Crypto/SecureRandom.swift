@@ -10,9 +10,13 @@ package enum SecureRandom {
     }
 
     /// Fills `bytes` with non-secret random data (identifiers, salts, nonces), at a tenth of the cost.
-    private static func fillPublic(_ bytes: UnsafeMutableRawBufferPointer) { check(shim_random_public(bytes.baseAddress?.bytes, bytes.count)) }
+    private static func fillPublic(_ bytes: UnsafeMutableRawBufferPointer) {
+        check(shim_random_public(bytes.baseAddress?.bytes, bytes.count))
+    }
 
-    private static func check(_ status: CInt) { precondition(status == 1, "the random generator failed; no key or nonce may be made") }
+    private static func check(_ status: CInt) {
+        precondition(status == 1, "the random generator failed; no key or nonce may be made")
+    }
 
     /// `count` random bytes that are not secret.
     package static func bytes(_ count: Int) -> [UInt8] {

@@ -42,7 +42,9 @@ package enum TextEncoding: Equatable, Sendable {
                 let units = units(bytes, start, isBigEndian)
                 guard bytes.count % 2 == 0, units.allSatisfy({ $0 < 0x80 }) else { return secret }
                 return SecretBytes(count: units.count) { destination in
-                    for (position, unit) in units.enumerated() { destination[position] = UInt8(truncatingIfNeeded: unit) }
+                    for (position, unit) in units.enumerated() {
+                        destination[position] = UInt8(truncatingIfNeeded: unit)
+                    }
                 }
             }
         }
@@ -55,16 +57,20 @@ package enum TextEncoding: Equatable, Sendable {
             switch TextEncoding(of: bytes) {
             case .utf8(let start):
                 let text = UnsafeRawBufferPointer(rebasing: bytes[start...])
-                let isBroken = transcode(text.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
+                let isBroken = transcode(
+                    text.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
                 return isBroken ? nil : SecretBytes(copying: text)
             case .utf16(let start, let isBigEndian):
                 let units = units(bytes, start, isBigEndian)
                 var count = 0
-                let isBroken = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true, into: { _ in count += 1 })
+                let isBroken = transcode(
+                    units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true,
+                    into: { _ in count += 1 })
                 guard bytes.count % 2 == 0, !isBroken else { return nil }
                 return SecretBytes(count: count) { destination in
                     var position = 0
-                    _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true) { byte in
+                    _ = transcode(units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true) {
+                        byte in
                         destination[position] = byte
                         position += 1
                     }
@@ -74,7 +80,9 @@ package enum TextEncoding: Equatable, Sendable {
     }
 
     /// Returns the UTF-16 code units lazily, without copying.
-    private static func units(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ isBigEndian: Bool) -> some RandomAccessCollection<UInt16> {
+    private static func units(_ bytes: UnsafeRawBufferPointer, _ start: Int, _ isBigEndian: Bool)
+        -> some RandomAccessCollection<UInt16>
+    {
         (0..<(bytes.count - start) / 2).lazy.map { position in
             let unit = bytes.loadUnaligned(fromByteOffset: start + 2 * position, as: UInt16.self)
             return isBigEndian ? UInt16(bigEndian: unit) : UInt16(littleEndian: unit)

@@ -44,7 +44,9 @@ package final class VerifyingKey: @unchecked Sendable {
 
     /// Creates an RSA key from its big-endian modulus and exponent. Returns nil if they are invalid.
     package convenience init?(modulus: [UInt8], exponent: [UInt8]) {
-        guard modulus.count <= Self.modulusBitCounts.upperBound / 8, exponent.count <= Self.exponentByteCountMax else { return nil }
+        guard modulus.count <= Self.modulusBitCounts.upperBound / 8, exponent.count <= Self.exponentByteCountMax else {
+            return nil
+        }
         let rsaEncryption: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 0x01, 0x01, 0x01]
         self.init(
             .rsa, algorithm: DER.sequence(DER.objectIdentifier(rsaEncryption), DER.null),
@@ -58,7 +60,9 @@ package final class VerifyingKey: @unchecked Sendable {
         let ecPublicKey: [UInt8] = [0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x02, 0x01]
         // The prefix 4 marks an uncompressed point (SEC 1, section 2.3.3).
         self.init(
-            .ecdsa(curve), algorithm: DER.sequence(DER.objectIdentifier(ecPublicKey), DER.objectIdentifier(curve.identifier)), key: [4] + x + y)
+            .ecdsa(curve),
+            algorithm: DER.sequence(DER.objectIdentifier(ecPublicKey), DER.objectIdentifier(curve.identifier)),
+            key: [4] + x + y)
     }
 
     /// `algorithm` and `key` are the two parts of a SubjectPublicKeyInfo (RFC 5280, section 4.1).
@@ -83,7 +87,8 @@ package final class VerifyingKey: @unchecked Sendable {
         if case .ecdsa(let curve) = kind {
             guard signature.count == 2 * curve.coordinateByteCount else { return false }
             signature = DER.sequence(
-                DER.integer(signature.prefix(curve.coordinateByteCount)), DER.integer(signature.suffix(curve.coordinateByteCount)))
+                DER.integer(signature.prefix(curve.coordinateByteCount)),
+                DER.integer(signature.suffix(curve.coordinateByteCount)))
         }
         guard let context = EVP_MD_CTX_new() else { preconditionFailure("the system has no memory left") }
         defer {

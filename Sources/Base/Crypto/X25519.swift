@@ -28,13 +28,17 @@ package enum X25519 {
         guard EVP_PKEY_derive_init(context) == 1, EVP_PKEY_derive_set_peer(context, peer) == 1 else { return nil }
         var status: CInt = 0
         var count: Int = keyByteCount
-        let secret = SecretBytes(count: keyByteCount) { status = EVP_PKEY_derive(context, $0.baseAddress?.bytes, &count) }
+        let secret = SecretBytes(count: keyByteCount) {
+            status = EVP_PKEY_derive(context, $0.baseAddress?.bytes, &count)
+        }
         return status == 1 ? secret : nil
     }
 
     private static func load(_ privateKey: SecretBytes) -> OpaquePointer {
         let key: OpaquePointer? = privateKey.bytes.withPointer { EVP_PKEY_new_raw_private_key(NID_X25519, nil, $0, $1) }
-        guard let key else { preconditionFailure("the key is not of 32 bytes, or this OpenSSL has no provider for X25519") }
+        guard let key else {
+            preconditionFailure("the key is not of 32 bytes, or this OpenSSL has no provider for X25519")
+        }
         return key
     }
 }

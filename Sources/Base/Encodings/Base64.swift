@@ -34,7 +34,9 @@ package enum Base64 {
 
     /// Decodes non-secret text, allowing the last digit to have unused bits set.
     package static func decodeIgnoringSpareBits(_ text: String) -> [UInt8]? {
-        Array(text.utf8).withUnsafeBytes { digits(of: $0).flatMap { Base64Alphabet.standard.decode($0, ignoresSpareBits: true) } }
+        Array(text.utf8).withUnsafeBytes {
+            digits(of: $0).flatMap { Base64Alphabet.standard.decode($0, ignoresSpareBits: true) }
+        }
     }
 
     /// Returns the text without its padding, or nil if its length is not a multiple of four.

@@ -33,8 +33,11 @@ enum Base64Alphabet {
     /// - Parameter ignoresSpareBits: Whether the last digit may have unused bits set, which gives the same bytes
     ///   several encodings.
     /// - Returns: Whether the text is valid.
-    func decode(_ digits: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer, ignoresSpareBits: Bool = false) -> Bool {
-        precondition(output.count >= Self.byteCount(digitCount: digits.count), "the size was computed from the same count")
+    func decode(
+        _ digits: UnsafeRawBufferPointer, into output: UnsafeMutableRawBufferPointer, ignoresSpareBits: Bool = false
+    ) -> Bool {
+        precondition(
+            output.count >= Self.byteCount(digitCount: digits.count), "the size was computed from the same count")
         guard digits.count % 4 != 1 else { return false }
         var written = 0
         var invalid: UInt32 = 0
@@ -75,8 +78,10 @@ enum Base64Alphabet {
             ((character &- first) | (last &- character)) >> 31 &- 1
         }
         let (digit62, digit63) = lastDigits
-        let upper = isIn(65, 90), lower = isIn(97, 122), number = isIn(48, 57), is62 = isIn(digit62, digit62), is63 = isIn(digit63, digit63)
-        let value = upper & (character &- 65) | lower & (character &- 71) | number & (character &+ 4) | is62 & 62 | is63 & 63
+        let upper = isIn(65, 90), lower = isIn(97, 122), number = isIn(48, 57), is62 = isIn(digit62, digit62),
+            is63 = isIn(digit63, digit63)
+        let value =
+            upper & (character &- 65) | lower & (character &- 71) | number & (character &+ 4) | is62 & 62 | is63 & 63
         return value | ~(upper | lower | number | is62 | is63)
     }
 

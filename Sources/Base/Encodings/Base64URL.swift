@@ -7,7 +7,9 @@ package enum Base64URL {
     package static func encode(_ bytes: [UInt8]) -> String {
         let count = encodedCount(bytes.count)
         return String(unsafeUninitializedCapacity: count) { text in
-            bytes.withUnsafeBytes { encode($0, into: UnsafeMutableRawBufferPointer(start: text.baseAddress, count: count)) }
+            bytes.withUnsafeBytes {
+                encode($0, into: UnsafeMutableRawBufferPointer(start: text.baseAddress, count: count))
+            }
             return count
         }
     }

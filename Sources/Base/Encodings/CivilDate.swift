@@ -1,7 +1,8 @@
 /// A date in the Gregorian calendar. Computed here because the system's result depends on its time zone files, and all
 /// nodes must agree.
 ///
-/// The arithmetic works in 400-year cycles that begin on a first of March, so that a leap day is the last day of its year.
+/// The arithmetic works in 400-year cycles that begin on a first of March, so that a leap day is the last day of its
+/// year.
 package struct CivilDate: Sendable {
     private static let daysPerCycle: Int64 = 146_097
     /// The number of days from 1 March of the year 0 to 1 January 1970.

@@ -4,7 +4,9 @@ package enum Spelling {
     /// one edit per three characters (one edit is always allowed).
     package static func nearest(to typed: String, among candidates: some Sequence<String>) -> [String] {
         let editsMax = min(max(typed.utf8.count / 3, 1), 3)
-        let distances = Set(candidates).filter { abs($0.utf8.count - typed.utf8.count) <= editsMax }.map { (text: $0, edits: distance(typed, $0)) }
+        let distances = Set(candidates).filter { abs($0.utf8.count - typed.utf8.count) <= editsMax }.map {
+            (text: $0, edits: distance(typed, $0))
+        }
         guard let least = distances.map(\.edits).min(), least <= editsMax else { return [] }
         return distances.filter { $0.edits == least }.map(\.text).sorted()
     }
@@ -20,7 +22,9 @@ package enum Spelling {
             var next = [i + 1]
             for j in other.indices {
                 var edits = min(row[j] + (one[i] == other[j] ? 0 : 1), row[j + 1] + 1, next[j] + 1)
-                if i > 0, j > 0, one[i] == other[j - 1], one[i - 1] == other[j] { edits = min(edits, previousRow[j - 1] + 1) }
+                if i > 0, j > 0, one[i] == other[j - 1], one[i - 1] == other[j] {
+                    edits = min(edits, previousRow[j - 1] + 1)
+                }
                 next.append(edits)
             }
             previousRow = row

@@ -34,7 +34,9 @@ package final class DurableFile {
     private var isPublished = false
 
     /// - Parameter mode: Defaults to owner-only access.
-    package convenience init(path: String, mode: mode_t = 0o600) throws(FileFailure) { try self.init(path: path, mode: mode, calls: SystemCalls()) }
+    package convenience init(path: String, mode: mode_t = 0o600) throws(FileFailure) {
+        try self.init(path: path, mode: mode, calls: SystemCalls())
+    }
 
     init(path: String, mode: mode_t, calls: SystemCalls) throws(FileFailure) {
         self.path = path
@@ -42,7 +44,8 @@ package final class DurableFile {
         // Writers use random names instead of a lock: some file systems have no locks, and on SMB a locked file cannot
         // be read back.
         let number = String(UInt64.random(in: .min ... .max), radix: 16)
-        temporaryName = "\(path)\(Self.temporarySuffix)-\(String(repeating: "0", count: Self.digitCount - number.utf8.count))\(number)"
+        temporaryName =
+            "\(path)\(Self.temporarySuffix)-\(String(repeating: "0", count: Self.digitCount - number.utf8.count))\(number)"
         let anonymous = open(Self.parent(of: path), O_WRONLY | O_CLOEXEC | Self.anonymousFileFlags, mode)
         // An anonymous file is linked through /proc, which may not be mounted.
         if anonymous >= 0, access("/proc/self/fd/\(anonymous)", F_OK) == 0 {
@@ -67,12 +70,15 @@ package final class DurableFile {
     private func removeAbandoned() {
         let directory = Self.parent(of: path)
         var own = stat()
-        guard fstat(descriptor, &own) == 0, let others = try? FileManager.default.contentsOfDirectory(atPath: directory) else { return }
+        guard fstat(descriptor, &own) == 0, let others = try? FileManager.default.contentsOfDirectory(atPath: directory)
+        else { return }
         for other in others where Self.isTemporaryFile(other, ofFileAt: path) {
             var status = stat()
             guard lstat("\(directory)/\(other)", &status) == 0 else { continue }
             // Compare with the file system's clock, which may be on another machine.
-            if status.st_mtim.tv_sec < own.st_mtim.tv_sec - Self.secondsUntilAbandoned { unlink("\(directory)/\(other)") }
+            if status.st_mtim.tv_sec < own.st_mtim.tv_sec - Self.secondsUntilAbandoned {
+                unlink("\(directory)/\(other)")
+            }
         }
     }
 
@@ -80,7 +86,8 @@ package final class DurableFile {
     /// writer.
     package static func removeTemporaryFiles(of path: String) throws(FileFailure) {
         let directory = parent(of: path)
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] where isTemporaryFile(name, ofFileAt: path) {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        where isTemporaryFile(name, ofFileAt: path) {
             try remove("\(directory)/\(name)")
         }
     }
@@ -95,7 +102,9 @@ package final class DurableFile {
 
     /// Syncs everything written so far to disk.
     package func synchronize() throws(FileFailure) {
-        guard calls.synchronize(descriptor) == 0 else { throw FileFailure(operation: .synchronize, path: path, errno: errno) }
+        guard calls.synchronize(descriptor) == 0 else {
+            throw FileFailure(operation: .synchronize, path: path, errno: errno)
+        }
     }
 
     /// Asks the kernel to drop cached pages, so that the next read comes from the disk. The kernel may ignore this.
@@ -106,7 +115,9 @@ package final class DurableFile {
     /// - Throws: ``FileFailure``. If only the directory sync failed, the file is already in place.
     package func publish() throws(FileFailure) {
         try linkAndSynchronize()
-        guard calls.rename(temporaryName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
+        guard calls.rename(temporaryName, path) == 0 else {
+            throw FileFailure(operation: .rename, path: path, errno: errno)
+        }
         isPublished = true
         try Self.synchronize(Self.parent(of: path), calls)
     }
@@ -119,7 +130,9 @@ package final class DurableFile {
         guard link(temporaryName, path) == 0 else {
             guard errno != EEXIST, access(path, F_OK) != 0 else { return false }
             // The file system has no hard links. Fall back to a rename, which can race with another writer.
-            guard calls.rename(temporaryName, path) == 0 else { throw FileFailure(operation: .rename, path: path, errno: errno) }
+            guard calls.rename(temporaryName, path) == 0 else {
+                throw FileFailure(operation: .rename, path: path, errno: errno)
+            }
             return try syncNewName()
         }
         unlink(temporaryName)
@@ -162,7 +175,9 @@ extension DurableFile {
     /// Whether the directory entry `name` is a temporary file for `path`. Always false for a path like "/", which names
     /// no file.
     static func isTemporaryFile(_ name: String, ofFileAt path: String) -> Bool {
-        guard let file = path.split(separator: "/").last, let target = Self.targetName(ofTemporary: name) else { return false }
+        guard let file = path.split(separator: "/").last, let target = Self.targetName(ofTemporary: name) else {
+            return false
+        }
         return target == file
     }
 
@@ -217,7 +232,9 @@ extension DurableFile {
         guard descriptor >= 0 else { throw FileFailure(operation: .open, path: directory, errno: errno) }
         defer { close(descriptor) }
         // Some file systems cannot sync a directory, and return EINVAL.
-        guard calls.synchronize(descriptor) == 0 || errno == EINVAL else { throw FileFailure(operation: .synchronize, path: directory, errno: errno) }
+        guard calls.synchronize(descriptor) == 0 || errno == EINVAL else {
+            throw FileFailure(operation: .synchronize, path: directory, errno: errno)
+        }
     }
 }
 

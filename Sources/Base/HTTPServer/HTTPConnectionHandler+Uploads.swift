@@ -19,9 +19,12 @@ extension HTTPConnectionHandler {
     func beginUpload(head: UnsafeRawBufferPointer, bodyByteCount: Int) {
         let id = ids.next()
         let request = HTTPRequest(
-            id: id, layout: parser.layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress, client: client, bytes: head)
+            id: id, layout: parser.layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress,
+            client: client, bytes: head)
         let reservation = responder.reserveUpload(request, bodyByteCount: bodyByteCount)
-        let body = Upload(byteCount: bodyByteCount, budget: uploadBudget, whenEvicted: reservation == nil ? input.share.whenEvicted : nil)
+        let body = Upload(
+            byteCount: bodyByteCount, budget: uploadBudget,
+            whenEvicted: reservation == nil ? input.share.whenEvicted : nil)
         body.reservation = reservation
         upload = UploadingRequest(id: id, head: SecretBytes(copying: head), body: body)
     }
@@ -33,7 +36,8 @@ extension HTTPConnectionHandler {
         layout.bodyHash = upload.body.finish().bytes
         upload.head.withUnsafeBytes { head in
             let request = HTTPRequest(
-                id: upload.id, layout: layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress, client: client, bytes: head,
+                id: upload.id, layout: layout, isKeepAlive: parser.isKeepAlive, remoteAddress: remoteAddress,
+                client: client, bytes: head,
                 upload.body)
             answer(request)
         }

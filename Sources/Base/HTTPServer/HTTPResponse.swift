@@ -30,7 +30,8 @@ package struct HTTPResponse: Sendable {
     package var isUnauthenticated: Bool
 
     package init(
-        status: UInt16, contentType: String = HTTPResponse.awsJSON, headers: [HTTPHeader] = [], body: ByteBuffer = ByteBuffer(),
+        status: UInt16, contentType: String = HTTPResponse.awsJSON, headers: [HTTPHeader] = [],
+        body: ByteBuffer = ByteBuffer(),
         holdsSecrets: Bool = true, closesConnection: Bool = false, isUnauthenticated: Bool = false
     ) {
         self.status = status

@@ -40,7 +40,9 @@ final class InputBudget: Sendable {
         mutating func evict(_ byteCount: Int, before cutoff: UInt64) -> [@Sendable () -> Void]? {
             var victims = [ObjectIdentifier]()
             var freed = 0
-            for (id, holder) in holders.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil }).sorted(by: { $0.value.sequenceNumber < $1.value.sequenceNumber }) {
+            for (id, holder) in holders.filter({ $0.value.sequenceNumber < cutoff && $0.value.evict != nil }).sorted(
+                by: { $0.value.sequenceNumber < $1.value.sequenceNumber })
+            {
                 guard freed < byteCount else { break }
                 victims.append(id)
                 freed += holder.byteCount
@@ -68,9 +70,10 @@ final class InputBudget: Sendable {
         /// Whether this share has acquired memory and not released it. Stays true after an eviction.
         private var isHolding = false
 
-        init(of budget: InputBudget, priority: Priority = .normal) { 
-        self.budget = budget
-        self.priority = priority }
+        init(of budget: InputBudget, priority: Priority = .normal) {
+            self.budget = budget
+            self.priority = priority
+        }
 
         deinit { release() }
 
@@ -88,7 +91,9 @@ final class InputBudget: Sendable {
                 let shortfall = growth - (budget.byteCountMax - state.used)
                 var evicted: [@Sendable () -> Void] = []
                 if shortfall > 0 {
-                    guard priority != .low, let victims = state.evict(shortfall, before: priority == .high ? .max : order) else { return nil }
+                    guard priority != .low,
+                        let victims = state.evict(shortfall, before: priority == .high ? .max : order)
+                    else { return nil }
                     evicted = victims
                 }
                 state.used += growth

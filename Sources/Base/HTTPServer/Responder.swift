@@ -5,8 +5,8 @@ package import NIOCore
 package protocol Responder: Sendable {
     /// Answers one request.
     ///
-    /// Called on `eventLoop`, and must not block it. Called once per request, in the order in which requests arrived; later answers
-    /// may become ready in any order.
+    /// Called on `eventLoop`, and must not block it. Called once per request, in the order in which requests arrived;
+    /// later answers may become ready in any order.
     ///
     /// - Parameter request: Valid during the call only; its bytes are wiped afterwards.
     func respond(to request: borrowing HTTPRequest, on eventLoop: any EventLoop) -> Answer

@@ -6,12 +6,15 @@ extension SocketAddress {
     package var addressText: String? {
         guard case .v4(let peer) = self else { return ipAddress }
         // The address follows the family and the port; see ip(7).
-        let address = withUnsafeBytes(of: peer.address) { UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self)) }
+        let address = withUnsafeBytes(of: peer.address) {
+            UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: 4, as: UInt32.self))
+        }
         return String(unsafeUninitializedCapacity: 15) { text in
             var count = 0
-            func add(_ byte: UInt8) { 
-            text[count] = byte
-            count += 1 }
+            func add(_ byte: UInt8) {
+                text[count] = byte
+                count += 1
+            }
             for shift in stride(from: 24, through: 0, by: -8) {
                 let number = UInt8(truncatingIfNeeded: address >> shift)
                 if number >= 100 { add(UInt8(ascii: "0") + number / 100) }

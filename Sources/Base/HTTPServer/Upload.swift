@@ -45,7 +45,9 @@ package final class Upload: @unchecked Sendable {
         let added = UnsafeRawBufferPointer(rebasing: bytes.prefix(byteCount - receivedByteCount))
         hasher.update(added.bytes)
         if receivedByteCount + added.count > capacity { grow(toHold: receivedByteCount + added.count) }
-        if let start { UnsafeMutableRawBufferPointer(start: start + receivedByteCount, count: added.count).copyMemory(from: added) }
+        if let start {
+            UnsafeMutableRawBufferPointer(start: start + receivedByteCount, count: added.count).copyMemory(from: added)
+        }
         receivedByteCount += added.count
         return added.count
     }
@@ -70,7 +72,9 @@ package final class Upload: @unchecked Sendable {
     }
 
     /// Calls `body` with the complete, mutable bytes, or an empty buffer if they were dropped.
-    package func withBytes<Result, Failure: Error>(_ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Result) throws(Failure) -> Result {
+    package func withBytes<Result, Failure: Error>(_ body: (UnsafeMutableRawBufferPointer) throws(Failure) -> Result)
+        throws(Failure) -> Result
+    {
         defer { withExtendedLifetime(self) {} }
         return try body(UnsafeMutableRawBufferPointer(start: start, count: isDropped ? 0 : byteCount))
     }

@@ -21,7 +21,9 @@ extension JSONWriter {
     }
 
     @inlinable
-    public mutating func array<Element>(_ name: StaticString, _ elements: [Element], _ write: (inout JSONWriter, Element) -> Void) {
+    public mutating func array<Element>(
+        _ name: StaticString, _ elements: [Element], _ write: (inout JSONWriter, Element) -> Void
+    ) {
         self.name(name)
         beginArray()
         for element in elements { write(&self, element) }

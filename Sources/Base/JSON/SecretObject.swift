@@ -24,13 +24,19 @@ package struct SecretObject: Sendable {
         return SecretBytes(copying: buffer.readableBytesSpan)
     }
 
-    package func secret(_ name: String) -> SecretBytes? { if case .secret(let bytes)? = json[name] { bytes } else { nil } }
+    package func secret(_ name: String) -> SecretBytes? {
+        if case .secret(let bytes)? = json[name] { bytes } else { nil }
+    }
 
     /// Use only for non-sensitive members, since a `String` is never wiped.
     package func string(_ name: String) -> String? { secret(name)?.revealed }
 
     package mutating func set(_ name: String, _ value: JSONValue) {
         let member = JSONMember(name: name, value: value)
-        if let index = members.firstIndex(where: { $0.name.hasSameBytes(as: name) }) { members[index] = member } else { members.append(member) }
+        if let index = members.firstIndex(where: { $0.name.hasSameBytes(as: name) }) {
+            members[index] = member
+        } else {
+            members.append(member)
+        }
     }
 }

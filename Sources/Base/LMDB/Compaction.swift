@@ -67,8 +67,12 @@ public struct Compaction {
         configuration.mapSizeBytes = source.mapSize.load(ordering: .relaxed)
         self.source = source
         target = try Environment(configuration)
-        let pairs = zip(source.checksummedTables.map(\.table), try target.openChecksummedTables(source.checksummedTables.map(\.request)))
-        precondition(pairs.allSatisfy { $0.database == $1.database && $0.mirror == $1.mirror }, "the environment has no other tables")
+        let pairs = zip(
+            source.checksummedTables.map(\.table),
+            try target.openChecksummedTables(source.checksummedTables.map(\.request)))
+        precondition(
+            pairs.allSatisfy { $0.database == $1.database && $0.mirror == $1.mirror },
+            "the environment has no other tables")
         tables = Dictionary(uniqueKeysWithValues: pairs.map { ($0.database, ($0, $1)) })
     }
 
@@ -118,7 +122,9 @@ public struct Compaction {
     /// - Returns: False if a reader still uses the old file.
     private func finish() throws -> Bool {
         try copy(try takeChanges())
-        guard target.contentChecksum == source.contentChecksum else { throw FileDamage("a row changed while it was copied") }
+        guard target.contentChecksum == source.contentChecksum else {
+            throw FileDamage("a row changed while it was copied")
+        }
         try target.synchronize()
         let isSwapped = try source.gate.withoutTransactions(waitingMilliseconds: 20) {
             guard rename(DataDirectory.dataFile(in: target.path), DataDirectory.dataFile(in: source.path)) == 0 else {

@@ -58,7 +58,9 @@ final class TransactionGate: Sendable {
     private func admit() -> (isAdmitted: Bool, reader: ParkedReader?) {
         let thread = pthread_self()
         return reads.withLocal { reads in
-            if isGrowing.load(ordering: .sequentiallyConsistent), !reads.threads.contains(thread) { return (false, nil) }
+            if isGrowing.load(ordering: .sequentiallyConsistent), !reads.threads.contains(thread) {
+                return (false, nil)
+            }
             reads.threads.append(thread)
             return (true, reads.parked.popLast())
         }
@@ -103,7 +105,8 @@ final class TransactionGate: Sendable {
     func enterWrite() {
         let thread = pthread_self()
         precondition(!isWriting, "a write transaction inside another one of the same thread never begins")
-        precondition(!isReading, "a write transaction inside a read transaction of the same thread could wait for it forever")
+        precondition(
+            !isReading, "a write transaction inside a read transaction of the same thread could wait for it forever")
         let ticket = tickets.wrappingAdd(1, ordering: .relaxed).oldValue
         writer.wait { writer in
             guard writer == nil, servedTickets.load(ordering: .relaxed) == ticket else { return false }

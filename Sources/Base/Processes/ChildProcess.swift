@@ -13,7 +13,8 @@ package enum ChildProcess {
     /// - Parameter extraDescriptors: Become the child's descriptors 3 and up.
     /// - Throws: ``CommandFailure`` if the program does not exist or the process cannot be created.
     package static func start(
-        _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt, error: CInt,
+        _ program: String, _ arguments: [String], environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil,
+        output: CInt, error: CInt,
         extraDescriptors: [CInt] = []
     ) throws(CommandFailure) -> pid_t {
         var files = posix_spawn_file_actions_t()
@@ -35,8 +36,12 @@ package enum ChildProcess {
         let end = STDERR_FILENO + 1 + CInt(extraDescriptors.count)
         let copies = extraDescriptors.map { fcntl($0, F_DUPFD_CLOEXEC, end) }
         defer { for copy in copies { close(copy) } }
-        guard !copies.contains(-1) else { throw CommandFailure(description: "cannot run '\(program)': too many files are open") }
-        for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) { posix_spawn_file_actions_adddup2(&files, copy, number) }
+        guard !copies.contains(-1) else {
+            throw CommandFailure(description: "cannot run '\(program)': too many files are open")
+        }
+        for (copy, number) in zip(copies, (STDERR_FILENO + 1)...) {
+            posix_spawn_file_actions_adddup2(&files, copy, number)
+        }
         // Close all other descriptors, since the child would otherwise inherit NIO's sockets.
         linux_close_from(&files, end)
         // Reset signal handling, since the child would otherwise inherit ignored and blocked signals.
@@ -46,14 +51,17 @@ package enum ChildProcess {
         for signal in [SIGHUP, SIGINT, SIGTERM, SIGPIPE] { sigaddset(&signals, signal) }
         posix_spawnattr_setsigdefault(&attributes, &signals)
         posix_spawnattr_setpgroup(&attributes, 0)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP))
+        posix_spawnattr_setflags(
+            &attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP))
 
         var argv = ([program] + arguments).map { strdup($0) } + [nil]
         defer { for argument in argv { free(argument) } }
         var environment = environment
         var process: pid_t = 0
         let status = posix_spawn(&process, program, &files, &attributes, &argv, &environment)
-        guard status == 0 else { throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(status)))") }
+        guard status == 0 else {
+            throw CommandFailure(description: "cannot run '\(program)': \(String(cString: strerror(status)))")
+        }
         return process
     }
 
@@ -71,15 +79,22 @@ package enum ChildProcess {
     ///
     /// - Parameter entry: An additional, NUL-terminated environment entry.
     package static func startConclave(
-        _ arguments: [String], variables: Set<String>, entry: SecretBytes? = nil, input: CInt? = nil, output: CInt, error: CInt
+        _ arguments: [String], variables: Set<String>, entry: SecretBytes? = nil, input: CInt? = nil, output: CInt,
+        error: CInt
     ) throws -> pid_t {
         let program = try executablePath()
-        let environment = EnvironmentVariables.entries { !$0.hasPrefix(EnvironmentVariables.prefix) || variables.contains($0) }
-        guard let entry else { return try start(program, arguments, environment: environment + [nil], input: input, output: output, error: error) }
+        let environment = EnvironmentVariables.entries {
+            !$0.hasPrefix(EnvironmentVariables.prefix) || variables.contains($0)
+        }
+        guard let entry else {
+            return try start(
+                program, arguments, environment: environment + [nil], input: input, output: output, error: error)
+        }
         return try entry.withUnsafeBytes { text in
             // The cast is safe: the system copies the entry and does not modify it.
             let own = UnsafeMutablePointer(mutating: text.baseAddress?.assumingMemoryBound(to: CChar.self))
-            return try start(program, arguments, environment: environment + [own, nil], input: input, output: output, error: error)
+            return try start(
+                program, arguments, environment: environment + [own, nil], input: input, output: output, error: error)
         }
     }
 }

@@ -12,7 +12,9 @@ package enum DirectoryLock {
     package static func take(in directory: String, of what: String, else remedy: String) throws(CommandFailure) {
         let path = file(in: directory)
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw CommandFailure(description: "cannot open '\(path)': \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else {
+            throw CommandFailure(description: "cannot open '\(path)': \(String(cString: strerror(errno)))")
+        }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             close(descriptor)
             throw CommandFailure(description: "another process runs \(what) in '\(directory)'; \(remedy)")

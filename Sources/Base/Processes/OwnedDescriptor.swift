@@ -32,6 +32,8 @@ package final class OwnedDescriptor: Sendable {
 
     /// The first 4 KiB of the file.
     package var leadingBytes: [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: 4_096) { bytes, count in count = max(0, pread(rawValue, bytes.baseAddress, 4_096, 0)) }
+        [UInt8](unsafeUninitializedCapacity: 4_096) { bytes, count in
+            count = max(0, pread(rawValue, bytes.baseAddress, 4_096, 0))
+        }
     }
 }

@@ -24,8 +24,11 @@ package struct RunningCommand: Sendable {
     private let deadline: ContinuousClock.Instant
 
     /// Starts the command using ``ChildProcess``.
-    package init(_ text: String, environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt) throws(CommandFailure) {
-        process = try ChildProcess.start("/bin/sh", ["-c", text], environment: environment, input: input, output: output, error: STDERR_FILENO)
+    package init(_ text: String, environment: [UnsafeMutablePointer<CChar>?], input: CInt? = nil, output: CInt)
+        throws(CommandFailure)
+    {
+        process = try ChildProcess.start(
+            "/bin/sh", ["-c", text], environment: environment, input: input, output: output, error: STDERR_FILENO)
         deadline = .now + Self.timeout
     }
 

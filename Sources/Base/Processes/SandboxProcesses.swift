@@ -20,9 +20,10 @@ package struct SandboxProcesses: Sendable {
     private var nextCheck = ContinuousClock.now
     private var wasOverLimit = false
 
-    package init(information: OwnedDescriptor, memoryMiB: Int) { 
-    self.information = information
-    memoryKiBMax = memoryMiB << 10 }
+    package init(information: OwnedDescriptor, memoryMiB: Int) {
+        self.information = information
+        memoryKiBMax = memoryMiB << 10
+    }
 
     /// Kills the init process, which makes the kernel kill every process in the namespace (pid_namespaces(7)).
     mutating func kill() {
@@ -40,21 +41,26 @@ package struct SandboxProcesses: Sendable {
         guard nextCheck <= .now else { return false }
         findInitProcess()
         let isOver = memoryKiB > memoryKiBMax
-        defer { 
-        wasOverLimit = isOver
-        nextCheck = .now + Self.interval }
+        defer {
+            wasOverLimit = isOver
+            nextCheck = .now + Self.interval
+        }
         return isOver && wasOverLimit
     }
 
     private mutating func findInitProcess() {
         guard initProcess == nil else { return }
         let text = information.leadingBytes
-        guard let process = (try? JSONReader.read(text.span.bytes))?["child-pid"]?.integer(in: 2...Int.max) else { return }
+        guard let process = (try? JSONReader.read(text.span.bytes))?["child-pid"]?.integer(in: 2...Int.max) else {
+            return
+        }
         initProcess = try? OwnedDescriptor(open("/proc/\(process)", O_RDONLY | O_DIRECTORY | O_CLOEXEC))
     }
 
     private var memoryKiB: Int {
-        guard let initProcess, case let folder = openat(initProcess.rawValue, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), folder >= 0 else { return 0 }
+        guard let initProcess,
+            case let folder = openat(initProcess.rawValue, "root/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC), folder >= 0
+        else { return 0 }
         defer { close(folder) }
         // Until the sandbox is set up, this is the host's /proc, which is recognizable because `self` resolves in it.
         guard faccessat(folder, "self/status", F_OK, 0) != 0 else { return 0 }
@@ -62,9 +68,13 @@ package struct SandboxProcesses: Sendable {
         return names.reduce(0) { sum, name in
             guard Int(name) != nil else { return sum }
             // All threads report the same values, except a main thread that exited before the others.
-            let threads = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)/\(name)/task")) ?? []
+            let threads =
+                (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd/\(folder)/\(name)/task")) ?? []
             let sizes = threads.prefix(2).map { thread in
-                guard let status = try? OwnedDescriptor(openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC)) else { return 0 }
+                guard
+                    let status = try? OwnedDescriptor(
+                        openat(folder, "\(name)/task/\(thread)/status", O_RDONLY | O_CLOEXEC))
+                else { return 0 }
                 return Self.memoryKiB(in: status.leadingBytes)
             }
             return sum + (sizes.max() ?? 0)
@@ -73,7 +83,9 @@ package struct SandboxProcesses: Sendable {
 
     private static func memoryKiB(in status: [UInt8]) -> Int {
         String(decoding: status, as: UTF8.self).withCString { text in
-            memoryFields.reduce(0) { sum, name in sum + (strstr(text, "\n" + name).map { strtol($0 + name.utf8.count + 1, nil, 10) } ?? 0) }
+            memoryFields.reduce(0) { sum, name in
+                sum + (strstr(text, "\n" + name).map { strtol($0 + name.utf8.count + 1, nil, 10) } ?? 0)
+            }
         }
     }
 }

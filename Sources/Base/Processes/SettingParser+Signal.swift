@@ -3,7 +3,8 @@ internal import Glibc
 
 extension SettingParser {
     private static let signals = [
-        "HUP": SIGHUP, "INT": SIGINT, "QUIT": SIGQUIT, "TERM": SIGTERM, "USR1": SIGUSR1, "USR2": SIGUSR2, "WINCH": SIGWINCH,
+        "HUP": SIGHUP, "INT": SIGINT, "QUIT": SIGQUIT, "TERM": SIGTERM, "USR1": SIGUSR1, "USR2": SIGUSR2,
+        "WINCH": SIGWINCH,
     ]
 
     /// Parses a signal name such as `HUP` or `SIGHUP`.

@@ -2,7 +2,8 @@ internal import Dispatch
 
 /// Runs `work` with a deadline. At the deadline, cancels it, waits for it to end and throws `failure`.
 package func withDeadline<Value: Sendable>(
-    _ deadline: ContinuousClock.Instant, orThrow failure: any Error, _ work: @escaping @Sendable () async throws -> Value
+    _ deadline: ContinuousClock.Instant, orThrow failure: any Error,
+    _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
     try await withThrowingTaskGroup(of: Value.self) { group in
         group.addTask { try await work() }

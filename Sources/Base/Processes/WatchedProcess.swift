@@ -35,7 +35,9 @@ package struct WatchedProcess: Sendable {
         /// The tail of the combined standard output and standard error.
         package let output: [UInt8]
 
-        package var lines: [String] { output.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) } }
+        package var lines: [String] {
+            output.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+        }
     }
 
     let command: [String]
@@ -48,7 +50,8 @@ package struct WatchedProcess: Sendable {
     var sandboxProcesses: SandboxProcesses?
 
     package init(
-        command: [String], environment: [String] = [], input: OwnedDescriptor? = nil, files: [OwnedDescriptor] = [], sandboxProcesses: SandboxProcesses? = nil
+        command: [String], environment: [String] = [], input: OwnedDescriptor? = nil, files: [OwnedDescriptor] = [],
+        sandboxProcesses: SandboxProcesses? = nil
     ) {
         self.command = command
         self.environment = environment
@@ -83,7 +86,8 @@ package struct WatchedProcess: Sendable {
         let entries = environment.map { strdup($0) }
         defer { for entry in entries { free(entry) } }
         let process = try ChildProcess.start(
-            command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue, output: ends[1], error: ends[1],
+            command[0], Array(command.dropFirst()), environment: entries + [nil], input: input?.rawValue,
+            output: ends[1], error: ends[1],
             extraDescriptors: files.map(\.rawValue))
         return (process, reader)
     }
@@ -108,7 +112,9 @@ package struct WatchedProcess: Sendable {
         sandbox?.killIfFound()
         output.read(waiting: 0)
         // The lowest seven bits hold the terminating signal, if any (wait(2)).
-        return RunResult(exitStatus: verdict?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f), output: output.tail)
+        return RunResult(
+            exitStatus: verdict?.ending ?? .exited(status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f),
+            output: output.tail)
     }
 
     private struct Output {

@@ -22,7 +22,8 @@ extension Credential {
             }
             throw TLSError(code: .handshakeFailed, reason: "the handshake does not end")
         } catch {
-            throw CredentialError(part: .both, reason: "no client can agree on a connection with them (\(error.reason))")
+            throw CredentialError(
+                part: .both, reason: "no client can agree on a connection with them (\(error.reason))")
         }
     }
 }

@@ -24,7 +24,9 @@ extension ExternalPeerProtocol {
     func requireClientCertificate(_ ssl: OpaquePointer) -> Bool {
         guard let store = X509_STORE_new() else { return false }
         defer { X509_STORE_free(store) }
-        for authority in authorities() { guard X509_STORE_add_cert(store, authority.pointer) == 1 else { return false } }
+        for authority in authorities() {
+            guard X509_STORE_add_cert(store, authority.pointer) == 1 else { return false }
+        }
         guard shim_set_verify_store(ssl, store) == 1 else { return false }
         SSL_set_verify(ssl, certificateRequired, verifyPeer)
         return true

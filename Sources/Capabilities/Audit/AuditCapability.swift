@@ -9,16 +9,23 @@ package import State
 package struct AuditCapability: Capability, RemovalObserver {
     package static var state: StateDescription { .none }
     package static var services: [Service] {
-        [.cloudTrail, .adminQueries(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self)]
+        [
+            .cloudTrail,
+            .adminQueries(SearchAuditRecords.self, GetSecretUsage.self, GetAuditCost.self, VerifyAuditTrail.self),
+        ]
     }
     package static var commands: [any ParsableCommand.Type] { [AuditCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
     package static var requests: [AdminRoute<Self>] {
         [
             AdminRoute(AuditRequest.self) { try await $0.handler.answer($1) },
-            AdminRoute(TrailSetting.Request.self) { capability, _ in AdminHandler.Answer(json: try TrailSetting(on: capability.node)) },
+            AdminRoute(TrailSetting.Request.self) { capability, _ in
+                AdminHandler.Answer(json: try TrailSetting(on: capability.node))
+            },
             AdminRoute(RepairRequest.self) { try await FileRepair(copier: $0.handler.copier).answer($1) },
-            AdminRoute(SwitchRequest.self) { try await SwitchHandler(node: $0.node, follower: $0.audit?.follower).answer($1) },
+            AdminRoute(SwitchRequest.self) {
+                try await SwitchHandler(node: $0.node, follower: $0.audit?.follower).answer($1)
+            },
         ]
     }
 
@@ -35,7 +42,9 @@ package struct AuditCapability: Capability, RemovalObserver {
 
     package func makeComponents() -> [any Component] { [SharedVerification(on: node)] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
-    package func prepareRemoval(of node: UInt64) async throws -> [String] { try await handler.copier.copyBeforeRemoval(from: node) }
+    package func prepareRemoval(of node: UInt64) async throws -> [String] {
+        try await handler.copier.copyBeforeRemoval(from: node)
+    }
 
     package func addMetrics(to page: inout MetricsPage) {
         audit?.addMetrics(to: &page)

@@ -20,8 +20,12 @@ package struct AuditSettings: Sendable {
         let key = try source.read("audit-key-file", SettingParser.file)
         var tls = ClientTLS(authorities: authorities, advice: "see audit-ca-file")
         if let certificate, let key { tls.identity = (certificate, key) }
-        if let address = try source.read("audit-syslog", SettingParser.address) { sinks.append(SyslogSink(address: address, tls: tls)) }
-        if let url = try source.read("audit-sink", Self.url) { sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorization)) }
+        if let address = try source.read("audit-syslog", SettingParser.address) {
+            sinks.append(SyslogSink(address: address, tls: tls))
+        }
+        if let url = try source.read("audit-sink", Self.url) {
+            sinks.append(HTTPSink(url: url, tls: tls, authorizationFile: authorization))
+        }
         let archive = try source.read("audit-archive-url", S3Address.parse)
         let isOn = try source.read("audit", SettingParser.flag)
         guard isOn != false else { return nil }
@@ -30,20 +34,28 @@ package struct AuditSettings: Sendable {
         if let authorities { _ = try TextFile.readPEM(authorities) }
         if let authorization { _ = try HTTPSink.authorization(in: authorization) }
         guard (certificate == nil) == (key == nil) else {
-            throw CommandFailure(description: "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
+            throw CommandFailure(
+                description:
+                    "a client certificate needs both audit-certificate-file and audit-key-file; set the other one, too")
         }
         if tls.identity != nil {
-            do throws(ClientFailure) { _ = try tls.context() } catch { throw CommandFailure(description: error.description) }
+            do throws(ClientFailure) { _ = try tls.context() } catch {
+                throw CommandFailure(description: error.description)
+            }
         }
     }
 
     private static func failureMode(_ text: String) throws(InvalidValue) -> Trail.FailureMode {
-        guard let mode = Trail.FailureMode(rawValue: text.trimmed) else { throw InvalidValue("is neither refuse nor continue") }
+        guard let mode = Trail.FailureMode(rawValue: text.trimmed) else {
+            throw InvalidValue("is neither refuse nor continue")
+        }
         return mode
     }
 
     private static func url(_ text: String) throws(InvalidValue) -> HTTPSURL {
-        guard let url = HTTPSURL(text.trimmed) else { throw InvalidValue("is not an address like https://logs.example.org/conclave") }
+        guard let url = HTTPSURL(text.trimmed) else {
+            throw InvalidValue("is not an address like https://logs.example.org/conclave")
+        }
         return url
     }
 }
@@ -53,7 +65,9 @@ extension Retention {
     package init(_ source: SettingsSource) throws(CommandFailure) {
         self.init()
         if let count = try source.read("audit-keep-days", SettingParser.number(in: 1...36_500)) { days = count }
-        if let count = try source.read("audit-keep-bytes", SettingParser.number(in: 1...(1 << 50))) { byteCount = count }
+        if let count = try source.read("audit-keep-bytes", SettingParser.number(in: 1...(1 << 50))) {
+            byteCount = count
+        }
         copyByteCount = try source.read("audit-copy-keep-bytes", SettingParser.number(in: 0...(1 << 50)))
     }
 }

@@ -11,18 +11,24 @@ package struct BackupSettings: Sendable {
     /// The disk space that a temporary snapshot file or a drill must leave free next to the node's data.
     let reserveFreeByteCount: Int
 
-    package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int) throws(CommandFailure) {
+    package init(_ source: SettingsSource, dataDirectory: String, sealKeyFile: String, reserveFreeByteCount: Int)
+        throws(CommandFailure)
+    {
         self.dataDirectory = dataDirectory
         self.sealKeyFile = sealKeyFile
         self.reserveFreeByteCount = reserveFreeByteCount
-        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.parse)) {
+        switch (try source.read("snapshot-directory", Self.directory), try source.read("snapshot-url", S3Address.parse))
+        {
         case (nil, nil): store = nil
         case (let path?, nil): store = DirectoryStore(address: path)
         case (nil, let address?):
             store = S3Store(
-                folder: S3Folder(address, try S3Settings(source)), scratchDirectory: DataDirectory(path: dataDirectory).snapshotDirectory,
+                folder: S3Folder(address, try S3Settings(source)),
+                scratchDirectory: DataDirectory(path: dataDirectory).snapshotDirectory,
                 spareByteCount: reserveFreeByteCount)
-        case (_?, _?): throw CommandFailure(description: "snapshot-directory and snapshot-url exclude each other; give one of them")
+        case (_?, _?):
+            throw CommandFailure(
+                description: "snapshot-directory and snapshot-url exclude each other; give one of them")
         }
     }
 

@@ -30,7 +30,8 @@ package struct BackupsCapability<Main: Program>: Capability {
 
     package init(on node: NodeContext) {
         self.node = node
-        snapshots = SharedSnapshots(store: node.store, settings: node.prepared(BackupSettings.self), logger: node.logger)
+        snapshots = SharedSnapshots(
+            store: node.store, settings: node.prepared(BackupSettings.self), logger: node.logger)
         storeMonitor = SnapshotStoreMonitor(snapshots, on: node.member.node.id, dataDirectory: node.directory.path)
         tasks = [Task { await RootSealTask(node: node).run() }, Task { [storeMonitor] in await storeMonitor.run() }]
     }
@@ -38,7 +39,10 @@ package struct BackupsCapability<Main: Program>: Capability {
     package func makeComponents() -> [any Component] { [] }
 
     package func serve(_ services: Services) -> [any LeaderTask] {
-        [SnapshotTask(node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger)]
+        [
+            SnapshotTask(
+                node: node.member.node.id, snapshots: snapshots, clock: node.member.node.clock, logger: node.logger)
+        ]
     }
 
     package func addMetrics(to page: inout MetricsPage) {
@@ -49,14 +53,21 @@ package struct BackupsCapability<Main: Program>: Capability {
             "conclave_snapshot_interval_seconds", .gauge, "Time between two scheduled snapshots; 0 without a schedule.",
             backups.schedule?.intervalSeconds ?? 0)
         guard backups.schedule != nil, let start = backups.scheduledAt else { return }
-        func age(_ work: BackupWork) -> Int64 { max(0, WallClock.seconds - (backups[work].doneAt ?? start).millisecondsSince1970 / 1_000) }
-        page.add("conclave_snapshot_age_seconds", .gauge, "Age of the last scheduled snapshot that was saved and read back.", age(.save))
-        page.add("conclave_snapshot_proof_age_seconds", .gauge, "Time since a scheduled snapshot was last restored for a proof.", age(.proof))
+        func age(_ work: BackupWork) -> Int64 {
+            max(0, WallClock.seconds - (backups[work].doneAt ?? start).millisecondsSince1970 / 1_000)
+        }
+        page.add(
+            "conclave_snapshot_age_seconds", .gauge, "Age of the last scheduled snapshot that was saved and read back.",
+            age(.save))
+        page.add(
+            "conclave_snapshot_proof_age_seconds", .gauge,
+            "Time since a scheduled snapshot was last restored for a proof.", age(.proof))
     }
 
     package func findings() async throws -> [Finding] {
         let backups = try node.store.backups()
-        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil) + storeMonitor.findings
+        return backups.findings(at: WallClock.now, hasDirectory: snapshots.settings.store != nil)
+            + storeMonitor.findings
             + snapshots.pruningFindings(backups)
     }
 

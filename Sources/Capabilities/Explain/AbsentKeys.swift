@@ -13,7 +13,8 @@ extension Explanation.Statement {
 extension ConditionKey {
     /// Keys that exist only on AWS, since Conclave has no VPCs or organizations.
     private static let awsOnlyKeys: Set<KnownKey> = [
-        .sourceVPC, .sourceVPCEndpoint, .vpcSourceIP, .principalOrganization, .principalOrganizationPaths, .resourceOrganization,
+        .sourceVPC, .sourceVPCEndpoint, .vpcSourceIP, .principalOrganization, .principalOrganizationPaths,
+        .resourceOrganization,
     ]
     /// Every key that these services supply is a ``Policies/KnownKey`` or a tag.
     private static let fullyKnownPrefixes = ["aws:", "conclave:", "secretsmanager:", "sts:"]

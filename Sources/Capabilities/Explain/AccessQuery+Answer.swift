@@ -17,22 +17,30 @@ extension AccessQuery {
         try await services.handle.catchUpUnlessStalled()
         // Check the accounts before any lookup, so that the refusal does not reveal what exists.
         for arn in [principal, resource] {
-            try Self.requireAccount(arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init), toBe: account)
+            try Self.requireAccount(
+                arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init),
+                toBe: account)
         }
-        if SignInEvaluator.applies(to: self) { return try SignInEvaluator(query: self, services: services, onlyAccount: account).answer() }
+        if SignInEvaluator.applies(to: self) {
+            return try SignInEvaluator(query: self, services: services, onlyAccount: account).answer()
+        }
         let sessions = try QueriedCaller.sessions(ofPerson: principal, services, in: account)
         guard !sessions.isEmpty else {
-            return try await answer(for: try QueriedCaller(principal, services, in: account), by: services, within: account)
+            return try await answer(
+                for: try QueriedCaller(principal, services, in: account), by: services, within: account)
         }
         var answers: [AccessAnswer] = []
         for caller in sessions { answers.append(try await answer(for: caller, by: services, within: account)) }
         let chosen = answers.firstIndex(where: \.allowed) ?? 0
         let roles = sessions.map(\.displayName).joined(separator: ", ")
-        answers[chosen].notes.append("They are signed in to \(roles). This answer is for \(sessions[chosen].displayName).")
+        answers[chosen].notes.append(
+            "They are signed in to \(roles). This answer is for \(sessions[chosen].displayName).")
         return answers[chosen]
     }
 
-    private func answer(for caller: QueriedCaller, by services: Services, within account: AccountID?) async throws -> AccessAnswer {
+    private func answer(for caller: QueriedCaller, by services: Services, within account: AccountID?) async throws
+        -> AccessAnswer
+    {
         let action = try QueriedAction(action, on: resource, among: services.offered)
         let resource = try QueriedResource(resource, for: action, by: caller, services)
         try Self.requireAccount(resource.name.account, toBe: account)
@@ -41,13 +49,18 @@ extension AccessQuery {
         if action.needsNoAllow, answer.decision == .implicitDeny {
             answer = AccessAnswer(
                 decision: .allowed, principal: answer.principal, action: answer.action, resource: answer.resource,
-                reason: "This needs no permission, and no policy forbids it. It shows only secrets that the caller has rights to.", notes: [])
+                reason:
+                    "This needs no permission, and no policy forbids it. It shows only secrets that the caller has rights to.",
+                notes: [])
         }
         guard answer.allowed else { return answer }
         func evaluate(_ otherAction: String, on text: String) async throws -> AccessAnswer {
-            try Self.requireAccount(text.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init), toBe: account)
-            return try await AccessQuery(principal: principal, action: otherAction, resource: text, context: context).answer(
-                for: caller, by: services, within: account)
+            try Self.requireAccount(
+                text.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init),
+                toBe: account)
+            return try await AccessQuery(principal: principal, action: otherAction, resource: text, context: context)
+                .answer(
+                    for: caller, by: services, within: account)
         }
         if let counterpart = action.awsCounterpart {
             var other = try await evaluate(counterpart.name, on: self.resource)
@@ -55,7 +68,8 @@ extension AccessQuery {
             other.reason = "A Deny of \(counterpart.name) counts for it. \(other.reason)"
             if other.decision == .explicitDeny { return other }
         }
-        guard let needed = resource.dependency ?? action.additionalAction.map({ (action: $0, resource: self.resource) }) else { return answer }
+        guard let needed = resource.dependency ?? action.additionalAction.map({ (action: $0, resource: self.resource) })
+        else { return answer }
         var part = try await evaluate(needed.action, on: needed.resource)
         part.reason = "It needs \(part.action) on \(part.resource). \(part.reason)"
         part.action = answer.action
@@ -69,23 +83,29 @@ extension AccessQuery {
     private static func requireAccount(_ owner: String?, toBe account: AccountID?) throws(APIError) {
         guard let account, let owner = owner.flatMap({ AccountID($0) }), owner != account else { return }
         throw APIError(
-            .accessDenied, "The answer would show policies of another account. Only callers of the cluster's account may ask about others.")
+            .accessDenied,
+            "The answer would show policies of another account. Only callers of the cluster's account may ask about others."
+        )
     }
 
     /// - Returns: The answer if it does not depend on any policy; otherwise nil.
-    private static func answerWithoutPolicies(_ caller: QueriedCaller, _ action: QueriedAction, _ resource: QueriedResource) -> AccessAnswer? {
+    private static func answerWithoutPolicies(
+        _ caller: QueriedCaller, _ action: QueriedAction, _ resource: QueriedResource
+    ) -> AccessAnswer? {
         var answer = AccessAnswer(
             decision: .allowed, principal: caller.principal.arn, action: action.action.name, resource: resource.text,
             reason: "This needs no permission, and no policy can forbid it.", notes: resource.note.map { [$0] } ?? [])
         if caller.account.identities.isDisabled {
             let account = caller.principal.account
             answer = answer.refused(
-                "The account \(account) is disabled, so nobody of it can call.", "Enable the account: conclave account enable \(account)")
+                "The account \(account) is disabled, so nobody of it can call.",
+                "Enable the account: conclave account enable \(account)")
             answer.decision = .accountDisabled
             return answer
         }
         if action.assumesRole, caller.principal.kind == .root {
-            return answer.refused("The root of an account cannot assume a role.", "Call as a user, or from a session in a role.")
+            return answer.refused(
+                "The root of an account cannot assume a role.", "Call as a user, or from a session in a role.")
         }
         if action.needsLongTermKey, caller.principal.session != nil {
             return answer.refused("A session in a role cannot do this.", "Call with the access key of a user.")
@@ -95,40 +115,61 @@ extension AccessQuery {
     }
 
     private func answerByPolicies(
-        _ caller: QueriedCaller, _ action: QueriedAction, _ resource: QueriedResource, _ services: Services, within account: AccountID?
+        _ caller: QueriedCaller, _ action: QueriedAction, _ resource: QueriedResource, _ services: Services,
+        within account: AccountID?
     ) throws -> AccessAnswer {
         let notes = resource.note.map { [$0] } ?? []
         guard let rights = CallerRights(caller.principal, in: caller.account, person: caller.person) else {
-            throw OperatorError("a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again")
+            throw OperatorError(
+                "a policy of \(caller.displayName) cannot be read, so all its calls are refused; write its policies again"
+            )
         }
         var requestOnlyKeys: Set<ConditionKey> = []
         let facts = RequestFacts(call: caller, rights: rights, resource: resource.secretFacts) { key in
             if action.service == Service.kms.name {
                 // Supply the same condition values as KMS does for `*` and aliases.
-                if let value = key == .other("kms:calleraccount") ? .text(caller.principal.account) : KeyUse(context: nil).value(key) { return value }
+                if let value = key == .other("kms:calleraccount")
+                    ? .text(caller.principal.account) : KeyUse(context: nil).value(key)
+                {
+                    return value
+                }
             }
-            if key.comesWithRequest(makingSecret: action.createsSecret) || resource.guided?.requestKeys.contains(key) == true {
+            if key.comesWithRequest(makingSecret: action.createsSecret)
+                || resource.guided?.requestKeys.contains(key) == true
+            {
                 requestOnlyKeys.insert(key)
             }
             return nil
         }
         let given = try contextOverrides
-        let keys = KeyAccessEvaluator(caller: caller, rights: rights, contextOverrides: given, services: services, onlyAccount: account)
+        let keys = KeyAccessEvaluator(
+            caller: caller, rights: rights, contextOverrides: given, services: services, onlyAccount: account)
         if let key = resource.key { return try keys.answer(action.action, on: key, alias: resource.alias) }
         let value = { (key: ConditionKey) in given[key] ?? resource.value(key) ?? facts.value(key) }
         let explanation = rights.policies.explain(
-            AccessRequest(caller: rights.caller, action: action.action, resource: resource.name), resourcePolicy: resource.policy, context: value)
-        let explainer = DecisionExplainer(caller: caller, action: action.action, resource: resource, explanation: explanation, arn: rights.arn, value: value)
+            AccessRequest(caller: rights.caller, action: action.action, resource: resource.name),
+            resourcePolicy: resource.policy, context: value)
+        let explainer = DecisionExplainer(
+            caller: caller, action: action.action, resource: resource, explanation: explanation, arn: rights.arn,
+            value: value)
         let typoNotes = explainer.typoNotes(try services.state.store.signInSettings())
-        let isLockoutExemption = !explanation.decision.isAllowed && Authorizer.isLockoutExemption(action.action, of: caller.principal, resource.name)
+        let isLockoutExemption =
+            !explanation.decision.isAllowed
+            && Authorizer.isLockoutExemption(action.action, of: caller.principal, resource.name)
         let answer = AccessAnswer(
-            decision: isLockoutExemption ? .allowed : AccessAnswer.Decision(explanation.decision), principal: caller.principal.arn,
+            decision: isLockoutExemption ? .allowed : AccessAnswer.Decision(explanation.decision),
+            principal: caller.principal.arn,
             action: action.action.name,
             resource: resource.text,
-            reason: isLockoutExemption ? "The root of an account can always read and replace the policies of its secrets." : explainer.reason,
-            decidedBy: isLockoutExemption ? nil : explainer.decidedBy, changes: isLockoutExemption ? [] : explainer.changes, notes: notes + typoNotes,
-            missingContext: requestOnlyKeys.map(\.name).sorted(), statements: explanation.statements.map(explainer.statement))
-        if answer.allowed, let key = resource.guided?.key { return try keys.answer(answer, using: key, through: action.service) }
+            reason: isLockoutExemption
+                ? "The root of an account can always read and replace the policies of its secrets." : explainer.reason,
+            decidedBy: isLockoutExemption ? nil : explainer.decidedBy,
+            changes: isLockoutExemption ? [] : explainer.changes, notes: notes + typoNotes,
+            missingContext: requestOnlyKeys.map(\.name).sorted(),
+            statements: explanation.statements.map(explainer.statement))
+        if answer.allowed, let key = resource.guided?.key {
+            return try keys.answer(answer, using: key, through: action.service)
+        }
         guard answer.allowed, let address = resource.valueAddress else { return answer }
         return try keys.answer(answer, onValueAt: address, isRead: action.readsValue)
     }

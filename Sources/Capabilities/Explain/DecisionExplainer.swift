@@ -19,7 +19,9 @@ struct DecisionExplainer {
         explanation.statements.filter { if case .applies = $0.applicability { true } else { false } }
     }
     /// The applicable Allow statements of identity and resource policies, regardless of boundaries.
-    private var grants: [Explanation.Statement] { applicableStatements.filter { $0.isAllow && [.identity, .resource].contains($0.reference.kind) } }
+    private var grants: [Explanation.Statement] {
+        applicableStatements.filter { $0.isAllow && [.identity, .resource].contains($0.reference.kind) }
+    }
 
     // MARK: The reason
 
@@ -30,12 +32,15 @@ struct DecisionExplainer {
         case .allowed(by: .statement(let reference)):
             let consent = isSameAccount ? "" : ", \(resource.policyLabel) lets the other account in"
             return "\(place(of: reference)) allows it\(consent), and nothing forbids it.".asSentence
-        case .explicitlyDenied(by: let reference): return "\(place(of: reference)) forbids it. A Deny overrides any Allow.".asSentence
+        case .explicitlyDenied(by: let reference):
+            return "\(place(of: reference)) forbids it. A Deny overrides any Allow.".asSentence
         case .tooCostly: return Decision.tooCostlyReason.asSentence
         case .implicitlyDenied(lacking: .identity):
             let noPolicyText = "No policy of \(caller.displayName) allows it"
             guard isSameAccount, resource.policy != nil else { return "\(noPolicyText)." }
-            return isAllowedByResourcePolicy ? "\(noPolicyText), and \(resource.policyLabel) leaves it to them." : "\(noPolicyText), and \(resource.policyLabel) does not either."
+            return isAllowedByResourcePolicy
+                ? "\(noPolicyText), and \(resource.policyLabel) leaves it to them."
+                : "\(noPolicyText), and \(resource.policyLabel) does not either."
         case .implicitlyDenied(lacking: .resource):
             guard resource.policy != nil else { return "Nothing lets \(caller.displayName) in from the other account." }
             return "\(resource.policyLabel) does not let \(caller.displayName) in.".asSentence
@@ -59,11 +64,16 @@ struct DecisionExplainer {
         case .allowed: return grantRemovalNotes + explanation.statements.compactMap(inactiveDenyNote)
         case .tooCostly: return []
         case .explicitlyDenied:
-            let denials = applicableStatements.filter { !$0.isAllow }.map { "Remove \(place(of: $0.reference)), or exclude this request from it." }
-            return denials + (grants.isEmpty && caller.principal.kind != .root ? ["Then add an Allow: no policy has one for this call."] : [])
+            let denials = applicableStatements.filter { !$0.isAllow }.map {
+                "Remove \(place(of: $0.reference)), or exclude this request from it."
+            }
+            return denials
+                + (grants.isEmpty && caller.principal.kind != .root
+                    ? ["Then add an Allow: no policy has one for this call."] : [])
         case .implicitlyDenied(lacking: let kind):
             let kinds = kind == .identity && isSameAccount ? [.identity, .resource] : [kind]
-            return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(nearMiss) + suggestions(lacking: kind)
+            return explanation.statements.filter { $0.isAllow && kinds.contains($0.reference.kind) }.compactMap(
+                nearMiss) + suggestions(lacking: kind)
         }
     }
 
@@ -74,26 +84,33 @@ struct DecisionExplainer {
     private func suggestions(lacking kind: PolicyKind) -> [String] {
         guard kind == .identity, !isAllowedByResourcePolicy else { return [suggestion(for: kind)] }
         // Within one account, a trust policy or key policy that names the caller is both necessary and sufficient.
-        if isSameAccount { return [suggestion(for: resource.policy?.use == .trust || resource.key != nil ? .resource : .identity)] }
+        if isSameAccount {
+            return [suggestion(for: resource.policy?.use == .trust || resource.key != nil ? .resource : .identity)]
+        }
         return [suggestion(for: .identity), "Besides: \(suggestion(for: .resource))"]
     }
 
     private var grantRemovalNotes: [String] {
         let places = grants.map { place(of: $0.reference) }
-        return places.isEmpty ? [] : ["It would be refused without \(places.joined(separator: isSameAccount ? " and " : ", or without "))."]
+        return places.isEmpty
+            ? []
+            : ["It would be refused without \(places.joined(separator: isSameAccount ? " and " : ", or without "))."]
     }
 
     /// Describes a Deny that would apply except that one of its conditions is not met.
     private func inactiveDenyNote(_ statement: Explanation.Statement) -> String? {
         guard !statement.isAllow, let condition = statement.failedCondition else { return nil }
-        return "\(place(of: statement.reference)) would forbid it if this held: \(condition). \(describeValue(testedBy: condition))".asSentence
+        return
+            "\(place(of: statement.reference)) would forbid it if this held: \(condition). \(describeValue(testedBy: condition))"
+            .asSentence
     }
 
     private func nearMiss(_ statement: Explanation.Statement) -> String? {
         let place = place(of: statement.reference).asSentence
         switch statement.applicability {
         case .applies, .otherAction: return nil
-        case .otherResource: return "\(place) allows the action on something else: let its Resource cover \(resource.text), too."
+        case .otherResource:
+            return "\(place) allows the action on something else: let its Resource cover \(resource.text), too."
         // Do not suggest joining a key's statement: the usual one allows everything, including deleting the key.
         case .otherPrincipal where resource.key != nil: return nil
         case .otherPrincipal: return "\(place) allows it to others: name \(arn) in its Principal, too."
@@ -110,10 +127,14 @@ struct DecisionExplainer {
         switch kind {
         case .resource:
             let isSecret = resource.policyLabel == QueriedResource.secretPolicyLabel
-            let statement = #"\#(start),"Principal":{"AWS":"\#(arn)"}\#(isSecret || resource.key != nil ? #","Resource":"*""# : "")}"#
+            let statement =
+                #"\#(start),"Principal":{"AWS":"\#(arn)"}\#(isSecret || resource.key != nil ? #","Resource":"*""# : "")}"#
             return isSecret && resource.policy == nil
-                ? "Give the secret this policy: \(policy(statement))" : "Put this statement into \(resource.policyLabel): \(statement)"
-        case .identity: return #"Give \#(caller.displayName) this policy: \#(policy(#"\#(start),"Resource":"\#(resource.text)"}"#))"#
+                ? "Give the secret this policy: \(policy(statement))"
+                : "Put this statement into \(resource.policyLabel): \(statement)"
+        case .identity:
+            return
+                #"Give \#(caller.displayName) this policy: \#(policy(#"\#(start),"Resource":"\#(resource.text)"}"#))"#
         case .permissionsBoundary, .session:
             return #"Put this statement into \#(policyName(for: kind)): \#(start),"Resource":"\#(resource.text)"}"#
         }
@@ -129,8 +150,10 @@ struct DecisionExplainer {
         case nil: "The request has no \(key)."
         case .text(let text): "In the request, \(key) is '\(text)'."
         case .texts(let texts): "In the request, \(key) is \(texts.map { "'\($0)'" }.joined(separator: ", "))."
-        case .spellings(let texts): "In the request, \(key) has several spellings, with \(texts.map { "'\($0)'" }.joined(separator: " and "))."
-        case .address(let text, let isVerified): "In the request, \(key) is '\(text)'\(isVerified ? "" : ", which the provider has not verified")."
+        case .spellings(let texts):
+            "In the request, \(key) has several spellings, with \(texts.map { "'\($0)'" }.joined(separator: " and "))."
+        case .address(let text, let isVerified):
+            "In the request, \(key) is '\(text)'\(isVerified ? "" : ", which the provider has not verified")."
         case .unknown: "The claim behind \(key) was unreadable or too large to keep, so it counts only for a Deny."
         case .time(let milliseconds): "In the request, \(key) is \(milliseconds / 1_000), in seconds since 1970."
         }
@@ -143,7 +166,8 @@ struct DecisionExplainer {
                 "\(place(of: statement.reference)) names '\($0)', which is no action: check the spelling.".asSentence
             }
                 + statement.absentKeys(signIn).map {
-                    "\(place(of: statement.reference)) asks for '\($0)', which no request has here: check the spelling.".asSentence
+                    "\(place(of: statement.reference)) asks for '\($0)', which no request has here: check the spelling."
+                        .asSentence
                 }
         }
     }
@@ -152,7 +176,9 @@ struct DecisionExplainer {
 
     func statement(_ statement: Explanation.Statement) -> AccessAnswer.Statement { locator.statement(statement) }
 
-    private var locator: StatementLocator { StatementLocator(caller: caller.displayName, sources: caller.sources, resourcePolicy: resource.policyLabel) }
+    private var locator: StatementLocator {
+        StatementLocator(caller: caller.displayName, sources: caller.sources, resourcePolicy: resource.policyLabel)
+    }
     private func place(of reference: StatementReference) -> String { locator.place(of: reference) }
     private func policyName(for kind: PolicyKind) -> String { locator.policyName(for: kind) }
 }
@@ -179,14 +205,17 @@ struct StatementLocator {
             case .failedCondition: (false, "condition")
             }
         return AccessAnswer.Statement(
-            place: place(of: statement.reference), policyArn: statement.reference.policyARN, sid: statement.reference.sid,
-            effect: statement.isAllow ? "Allow" : "Deny", applies: applies, mismatch: mismatch, condition: statement.failedCondition)
+            place: place(of: statement.reference), policyArn: statement.reference.policyARN,
+            sid: statement.reference.sid,
+            effect: statement.isAllow ? "Allow" : "Deny", applies: applies, mismatch: mismatch,
+            condition: statement.failedCondition)
     }
 
     private func policy(of reference: StatementReference) -> String {
         guard reference.kind == .identity else { return policyName(for: reference.kind) }
         let source = sources[reference.position.policy]
-        return "the \(source.arn == nil ? "" : "managed ")policy \(source.name) of the \(source.holderKind) \(source.holder)"
+        return
+            "the \(source.arn == nil ? "" : "managed ")policy \(source.name) of the \(source.holderKind) \(source.holder)"
     }
 
     func policyName(for kind: PolicyKind) -> String {

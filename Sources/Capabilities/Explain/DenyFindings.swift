@@ -38,7 +38,9 @@ final class DenyFindings: Sendable {
                 index.entries.flatMap { deny, entries in entries.map { (key: $0.key, deny: deny) } }
             }.filter { try !$0.deny.condition.canHold(under: signIn, issuers: try issuers()) }
         }
-        var findings = try rows(of: IdentityPolicies.self).compactMap(\.deny.finding) + rows(of: KeyPolicies.self).compactMap(\.deny.finding)
+        var findings =
+            try rows(of: IdentityPolicies.self).compactMap(\.deny.finding)
+            + rows(of: KeyPolicies.self).compactMap(\.deny.finding)
         let secretDenies = try rows(of: SecretPolicies.self)
         let arns = try arns(ofPolicyRows: Set(secretDenies.map(\.key)))
         for (key, deny) in secretDenies {
@@ -72,19 +74,26 @@ private struct PolicyInRow {
 
 private protocol PolicyTable {
     static var table: TableDescription { get }
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow]
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> [PolicyInRow]
 }
 
 private enum IdentityPolicies: PolicyTable {
     static var table: TableDescription { .identities }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> [PolicyInRow]
+    {
         let accountByteCount = MemoryLayout<UInt64>.size
-        guard let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({ AccountID(rawValue: $0) }),
+        guard
+            let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({
+                AccountID(rawValue: $0)
+            }),
             let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn),
             let row = RowPolicies(key: Array(key.dropFirst(accountByteCount)), content: content)
         else { return [] }
-        let holder = PolicyInRow.Holder(account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
+        let holder = PolicyInRow.Holder(
+            account: account, arn: "arn:\(store.scope.partition):iam::\(account):\(row.resource)")
         return row.policies.map { PolicyInRow(policy: $0.policy, label: $0.words, holder: holder) }
     }
 }
@@ -92,16 +101,26 @@ private enum IdentityPolicies: PolicyTable {
 private enum KeyPolicies: PolicyTable {
     static var table: TableDescription { .keys }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
-        guard let key = try store.key(inRow: key, txn), let policy = try? Policy(stored: key.policy, for: .key) else { return [] }
-        return [PolicyInRow(policy: policy, label: "the key's policy", holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))]
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> [PolicyInRow]
+    {
+        guard let key = try store.key(inRow: key, txn), let policy = try? Policy(stored: key.policy, for: .key) else {
+            return []
+        }
+        return [
+            PolicyInRow(
+                policy: policy, label: "the key's policy",
+                holder: .init(account: key.id.account, arn: key.id.arn(in: store.scope)))
+        ]
     }
 }
 
 private enum SecretPolicies: PolicyTable {
     static var table: TableDescription { .policies }
 
-    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> [PolicyInRow] {
+    static func policies(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> [PolicyInRow]
+    {
         guard let text = try store.open(store.tables.policies, key: key.span.bytes, in: txn),
             let policy = try? Policy(stored: String(decoding: text, as: UTF8.self), for: .resource)
         else { return [] }
@@ -117,14 +136,17 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
 
     static var table: TableDescription { Source.table }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
         var groups: [Self: Timestamp] = [:]
         for stored in try Source.policies(inRow: key, of: store, txn) {
             for condition in stored.policy.denyConditions where !condition.canHold(under: nil, issuers: []) {
                 // A trust policy can test any claim of the tokens that it admits.
                 let isClaim = stored.policy.use == .trust && !condition.key.hasServicePrefix
                 if isClaim, condition.isSatisfiable, stored.policy.admitsIssuer(of: condition.key) { continue }
-                groups[Self(condition: condition, policyLabel: stored.label, holder: stored.holder)] = Timestamp(millisecondsSince1970: 0)
+                groups[Self(condition: condition, policyLabel: stored.label, holder: stored.holder)] = Timestamp(
+                    millisecondsSince1970: 0)
             }
         }
         return groups
@@ -147,16 +169,21 @@ private struct IneffectiveDeny<Source: PolicyTable>: RowGroup {
             }
         return Finding(
             DenyFindings.code, .warning, subject: subject, owner: owner,
-            text: "The Deny in statement \(condition.statement.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
+            text:
+                "The Deny in statement \(condition.statement.prefix(100)) of \(policyLabel) never applies. It needs \(condition.text.prefix(300)), "
                 + "but \(cause).",
-            advice: "Correct the condition, or remove the statement. Until then it forbids nothing.", isConfidential: true)
+            advice: "Correct the condition, or remove the statement. Until then it forbids nothing.",
+            isConfidential: true)
     }
 }
 
 extension DenyCondition {
     /// - Parameter issuers: All issuers whose tokens callers may have.
-    fileprivate func canHold(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows -> Bool {
+    fileprivate func canHold(under signIn: SignInSettings?, issuers: @autoclosure () throws -> [Issuer]) rethrows
+        -> Bool
+    {
         guard isSatisfiable, key.canBePresent(under: signIn) else { return false }
-        return try key.hasServicePrefix || key.dependsOnSignIn || issuers().contains { $0.claim(referencedBy: key) != nil }
+        return try key.hasServicePrefix || key.dependsOnSignIn
+            || issuers().contains { $0.claim(referencedBy: key) != nil }
     }
 }

@@ -13,11 +13,15 @@ struct ExplainAccess: AdminQuery {
     let resource: String
     let context: [String: [String]]?
 
-    private var accessQuery: AccessQuery { AccessQuery(principal: principal, action: action, resource: resource, context: context ?? [:]) }
+    private var accessQuery: AccessQuery {
+        AccessQuery(principal: principal, action: action, resource: resource, context: context ?? [:])
+    }
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> AccessAnswer {
         try await accessQuery.answer(by: try node.services(), within: viewer.onlyAccount)
     }
 
-    func send(_ node: AdminClient) throws -> AccessAnswer { try JSONText.value(AccessAnswer.self, from: try node.sendRequest(accessQuery)) }
+    func send(_ node: AdminClient) throws -> AccessAnswer {
+        try JSONText.value(AccessAnswer.self, from: try node.sendRequest(accessQuery))
+    }
 }

@@ -7,7 +7,9 @@ package import State
 /// Explains why a call is allowed or refused, and what would change that.
 package struct ExplainCapability: Capability {
     package static var state: StateDescription { .none }
-    package static var services: [Service] { [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclaveOwnRights] }
+    package static var services: [Service] {
+        [.adminQueries(ExplainAccess.self, ListSecretAccess.self), .conclaveOwnRights]
+    }
     package static var commands: [any ParsableCommand.Type] { [AccessCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
@@ -21,11 +23,14 @@ package struct ExplainCapability: Capability {
     private let node: NodeContext
     private let denies: DenyFindings
 
-    package init(on node: NodeContext) { 
-    self.node = node
-    denies = DenyFindings(on: node) }
+    package init(on node: NodeContext) {
+        self.node = node
+        denies = DenyFindings(on: node)
+    }
 
-    package func makeComponents() -> [any Component] { [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }] }
+    package func makeComponents() -> [any Component] {
+        [ResourceFindings<Self>(codes: [DenyFindings.code]) { [denies] _ in try denies.all() }]
+    }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { try await runBlocking { try denies.all() } }

@@ -40,24 +40,37 @@ struct KeyAccessEvaluator {
         if let version { name = try store.keyID(of: version).map { .key($0) } }
         guard let name else { return underDefaultKey(allowed, record) }
         guard let key = try services.keys.key(name) else {
-            return allowed.refused("The secret's KMS key is gone: \(name.notFound(in: store.scope))", "Give the secret another key, and a new value.")
+            return allowed.refused(
+                "The secret's KMS key is gone: \(name.notFound(in: store.scope))",
+                "Give the secret another key, and a new value.")
         }
         let use = KeyUse(secret: store.arn(of: record), version: version?.id ?? .random(), alias: name.aliasName)
-        return try answer(allowed, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use, keyLabel: "the secret's key")
+        return try answer(
+            allowed, needing: isRead ? [.decrypt] : [.generateDataKey, .decrypt], on: key, use,
+            keyLabel: "the secret's key")
     }
 
     /// Checks the KMS key for an allowed call to another service that uses the key on the caller's behalf.
-    func answer(_ allowed: AccessAnswer, using needed: ResourceAccessDetails.Key, through service: String) throws -> AccessAnswer {
+    func answer(_ allowed: AccessAnswer, using needed: ResourceAccessDetails.Key, through service: String) throws
+        -> AccessAnswer
+    {
         let name = try KeyName(needed.name, for: rights.basis.account, in: services.scope)
         guard let key = try services.keys.key(name) else {
             return allowed.refused(
-                "It needs \(needed.displayName), which is gone: \(name.notFound(in: services.scope))", "Write a value under another key.")
+                "It needs \(needed.displayName), which is gone: \(name.notFound(in: services.scope))",
+                "Write a value under another key.")
         }
-        let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = needed.context] in EncryptionContext(pairs) }
-        return try answer(allowed, needing: [needed.action], on: key, KeyUse(through: via, alias: name.aliasName), keyLabel: needed.displayName)
+        let via = KeyUse.ViaService(service, in: services.scope.region) { [pairs = needed.context] in
+            EncryptionContext(pairs)
+        }
+        return try answer(
+            allowed, needing: [needed.action], on: key, KeyUse(through: via, alias: name.aliasName),
+            keyLabel: needed.displayName)
     }
 
-    private func answer(_ allowed: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String) throws -> AccessAnswer {
+    private func answer(
+        _ allowed: AccessAnswer, needing actions: [Action], on key: LoadedKey, _ use: KeyUse, keyLabel: String
+    ) throws -> AccessAnswer {
         var combined = allowed
         for action in actions {
             var part = try answer(action, on: key, use)
@@ -67,7 +80,10 @@ struct KeyAccessEvaluator {
                 part.notes = []
                 part.missingContext = []
                 part.reason = part.allowed ? "That is allowed." : "That is refused."
-                part.changes = part.allowed ? [] : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
+                part.changes =
+                    part.allowed
+                    ? []
+                    : ["Both the caller's policies and the key's must allow it; the key's account can see the key's."]
             }
             part.reason = "It needs \(action.name) on \(keyLabel), \(key.arn). \(part.reason)"
             part.action = allowed.action
@@ -83,7 +99,8 @@ struct KeyAccessEvaluator {
         return allowed.refused(
             "The secret belongs to another account and has no KMS key of its own, and values under the default key are never shared.",
             "In the secret's account, make a KMS key whose policy lets the other account in, and give it to the secret: "
-                + AWSCommand.text("secretsmanager", "update-secret", "--secret-id", allowed.resource, "--kms-key-id", "KEY"))
+                + AWSCommand.text(
+                    "secretsmanager", "update-secret", "--secret-id", allowed.resource, "--kms-key-id", "KEY"))
     }
 
     private func answer(_ action: Action, on key: LoadedKey, _ use: KeyUse) throws -> AccessAnswer {
@@ -94,10 +111,13 @@ struct KeyAccessEvaluator {
         let request = AccessRequest(caller: rights.caller, action: action, resource: key.name)
         let explanation = rights.policies.explain(request, resourcePolicy: key.policy, context: value)
         let explainer = DecisionExplainer(
-            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation, arn: rights.arn, value: value)
+            caller: caller, action: action, resource: QueriedResource(key), explanation: explanation, arn: rights.arn,
+            value: value)
         var answer = AccessAnswer(
-            decision: AccessAnswer.Decision(verdict.decision), principal: caller.principal.arn, action: action.name, resource: key.arn,
-            reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.changes, statements: explanation.statements.map(explainer.statement))
+            decision: AccessAnswer.Decision(verdict.decision), principal: caller.principal.arn, action: action.name,
+            resource: key.arn,
+            reason: explainer.reason, decidedBy: explainer.decidedBy, changes: explainer.changes,
+            statements: explanation.statements.map(explainer.statement))
         if let grant = verdict.grant {
             answer.reason = "The grant \(grant.id) allows it, and nothing forbids it."
             answer.changes = []
@@ -107,11 +127,15 @@ struct KeyAccessEvaluator {
             answer.changes = []
             answer.reason = "The root of an account can always read and replace the policies of its keys."
         } else if key.id.account != rights.basis.account, !action.isAllowedCrossAccount {
-            return answer.refused("Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
+            return answer.refused(
+                "Only the key's own account can do this.", "Call as somebody of the account \(key.id.account).")
         }
-        guard answer.allowed, let failure = key.failure, Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix) else { return answer }
+        guard answer.allowed, let failure = key.failure,
+            Self.cryptoActionPrefixes.contains(where: action.name.hasPrefix)
+        else { return answer }
         let remedy = key.record.state == .disabled ? "Enable it" : "Cancel its deletion, then enable it"
-        return answer.refused("The key \(failure)", "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn))
+        return answer.refused(
+            "The key \(failure)", "\(remedy): " + AWSCommand.text("kms", "enable-key", "--key-id", key.arn))
     }
 }
 

@@ -11,7 +11,8 @@ internal import State
 
 extension Service {
     static let conclaveOwnRights = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self], writes: .afterBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [ListMissingRights.self],
+        writes: .afterBarrier,
         recorded: RecordedParameters(""), secretMembers: [], components: [])
 }
 
@@ -39,7 +40,9 @@ enum ListMissingRights: Operation {
     struct Input: InputStructure {
         let questions: [Query]
 
-        init(reading members: inout Members) { questions = members.required("Questions", StructureListShape(Query.self, count: 1...100)) }
+        init(reading members: inout Members) {
+            questions = members.required("Questions", StructureListShape(Query.self, count: 1...100))
+        }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
@@ -66,7 +69,8 @@ enum ListMissingRights: Operation {
     private static func answer(_ question: Query, _ caller: CallerRightsChecker) throws -> PlainOutput {
         let action: QueriedAction
         do throws(OperatorError) {
-            action = try QueriedAction(question.action, on: question.resource ?? "*", among: caller.call.services.offered)
+            action = try QueriedAction(
+                question.action, on: question.resource ?? "*", among: caller.call.services.offered)
         } catch {
             return PlainOutput { $0.member("Problem", "\(error)") }
         }
@@ -92,12 +96,18 @@ private struct CallerRightsChecker: Sendable {
 
     /// - Returns: The name of a missing permission, or nil if the call may be allowed.
     func missingRight(for action: QueriedAction, on text: String?) throws -> String? {
-        guard let text = action.isAccountLevel ? "*" : text else { return isAllowedSomewhere(action) ? nil : action.action.name }
+        guard let text = action.isAccountLevel ? "*" : text else {
+            return isAllowedSomewhere(action) ? nil : action.action.name
+        }
         let resource: QueriedResource
-        do { resource = try QueriedResource(text, for: action, by: queriedCaller, call.services) } catch is OperatorError { return nil }
+        do {
+            resource = try QueriedResource(text, for: action, by: queriedCaller, call.services)
+        } catch is OperatorError { return nil }
         // Do not let the caller probe the policies of another account.
         guard resource.name.account == call.principal.account else { return nil }
-        guard let absent = resource.asIfAbsent(in: call.services.scope) else { return try firstMissing(for: action, on: resource) }
+        guard let absent = resource.asIfAbsent(in: call.services.scope) else {
+            return try firstMissing(for: action, on: resource)
+        }
         // A secret's policy and tags do not affect a call that does not target a secret.
         guard action.needsSecret || action.isAboutSecrets else { return try firstMissing(for: action, on: absent) }
         guard let missing = try firstMissing(for: action, on: resource) else { return nil }
@@ -122,7 +132,9 @@ private struct CallerRightsChecker: Sendable {
     private func mayBeAllowed(_ right: Action, as action: QueriedAction, on resource: QueriedResource) throws -> Bool {
         let (decision, dependsOnRequest) = decide(right, as: action, on: resource)
         if decision.isAllowed || action.needsNoAllow && !decision.isForbidden { return true }
-        if let absent = resource.asIfAbsent(in: call.services.scope), !decide(Self.describe, as: action, on: resource).decision.isAllowed {
+        if let absent = resource.asIfAbsent(in: call.services.scope),
+            !decide(Self.describe, as: action, on: resource).decision.isAllowed
+        {
             // A condition that involves the secret's policy or tags must not reveal that the secret exists, unless a
             // real call would.
             let unseen = decide(right, as: action, on: absent)
@@ -133,7 +145,9 @@ private struct CallerRightsChecker: Sendable {
             let best = decide(right, as: action, on: resource, by: policy.withoutDenies)
             if best.decision.isAllowed || best.dependsOnRequest { return true }
         }
-        guard let key = resource.key else { return Authorizer.isLockoutExemption(right, of: call.principal, resource.name) }
+        guard let key = resource.key else {
+            return Authorizer.isLockoutExemption(right, of: call.principal, resource.name)
+        }
         // A KMS grant may allow the call.
         return try Authorizer.isLockoutExemption(right, of: call.principal, to: key)
             || KeyCheck(queriedCaller, rights, key, KeyUse(context: nil)).decide(right).isAllowed
@@ -148,7 +162,9 @@ private struct CallerRightsChecker: Sendable {
         let request = AccessRequest(caller: rights.caller, action: right, resource: resource.name)
         let decision = rights.policies.decide(request, resourcePolicy: policy ?? resource.policy) { key in
             let value = resource.value(key) ?? facts.value(key)
-            if value == nil, key.mayComeWithRequest(hasUnknownTags: action.createsResource || resource.key != nil) { dependsOnRequest = true }
+            if value == nil, key.mayComeWithRequest(hasUnknownTags: action.createsResource || resource.key != nil) {
+                dependsOnRequest = true
+            }
             // PutParameter creates or overwrites, so the tags of an existing parameter must not reveal that it exists.
             if action.createsResource, resource.guided != nil, case .resourceTag = key { dependsOnRequest = true }
             return value

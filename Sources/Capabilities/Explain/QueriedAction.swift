@@ -13,11 +13,16 @@ struct QueriedAction {
     /// Actions that are not operations themselves but are checked as part of others.
     private static let permissionOnlyActions: Set<String> = ["iam:passrole", "sts:tagsession", "sts:setsourceidentity"]
     /// The two actions that ReEncrypt needs.
-    private static let reEncryptActions = ["kms:reencryptfrom": "kms:ReEncryptFrom", "kms:reencryptto": "kms:ReEncryptTo"]
-    private static let secretsManagerActions = Service.secretsManager.operations.map { Action("secretsmanager:\($0.name)") }
+    private static let reEncryptActions = [
+        "kms:reencryptfrom": "kms:ReEncryptFrom", "kms:reencryptto": "kms:ReEncryptTo",
+    ]
+    private static let secretsManagerActions = Service.secretsManager.operations.map {
+        Action("secretsmanager:\($0.name)")
+    }
     /// Operations that do not target a specific secret or key (iam.md section 7).
     private static let accountLevelOperations: Set<String> = [
-        "ListSecrets", "GetRandomPassword", "BatchGetSecretValue", "CreateKey", "ListKeys", "ListAliases", "ListRetirableGrants", "GenerateRandom",
+        "ListSecrets", "GetRandomPassword", "BatchGetSecretValue", "CreateKey", "ListKeys", "ListAliases",
+        "ListRetirableGrants", "GenerateRandom",
     ]
 
     let action: Action
@@ -34,11 +39,14 @@ struct QueriedAction {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         let characters = CharacterSet128(CharacterSet128.alphanumerics + "-")
         if parts.count == 1, !text.isEmpty, text.utf8.allSatisfy(characters.contains) {
-            let advice = Self.suggestion(for: typed, among: services) ?? "write it as policies do, like secretsmanager:GetSecretValue"
+            let advice =
+                Self.suggestion(for: typed, among: services)
+                ?? "write it as policies do, like secretsmanager:GetSecretValue"
             throw OperatorError("there is no action '\(text)': \(advice)")
         }
         guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy(characters.contains) }) else {
-            throw OperatorError("'\(text)' is not one action: write it as policies do, like secretsmanager:GetSecretValue")
+            throw OperatorError(
+                "'\(text)' is not one action: write it as policies do, like secretsmanager:GetSecretValue")
         }
         let name = typed.name.lowercased()
         service = parts[0].lowercased()
@@ -48,13 +56,20 @@ struct QueriedAction {
                     + "person with --action SignIn")
         }
         guard name != "retiregrant" else {
-            throw OperatorError("\(text) is decided by the grant: 'aws kms list-grants' shows its retiring principal, its issuer and its grantee")
+            throw OperatorError(
+                "\(text) is decided by the grant: 'aws kms list-grants' shows its retiring principal, its issuer and its grantee"
+            )
         }
         let known = services.filter { [service] in $0.name == service }
         operation = known.flatMap(\.operations).first { $0.action.lowercased() == name }
         let reEncryptAction = Self.reEncryptActions[text.lowercased()]
-        guard known.isEmpty || operation != nil || reEncryptAction != nil || Self.permissionOnlyActions.contains(text.lowercased()) else {
-            throw OperatorError("\(service) has no action '\(parts[1])': \(Self.suggestion(for: typed, among: known) ?? "check the spelling")")
+        guard
+            known.isEmpty || operation != nil || reEncryptAction != nil
+                || Self.permissionOnlyActions.contains(text.lowercased())
+        else {
+            throw OperatorError(
+                "\(service) has no action '\(parts[1])': \(Self.suggestion(for: typed, among: known) ?? "check the spelling")"
+            )
         }
         action = Action(operation.map { [service] in "\(service):\($0.action)" } ?? reEncryptAction ?? text)
     }
@@ -67,7 +82,9 @@ struct QueriedAction {
     /// Adds the service prefix. If several services have the action, prefers the resource's service, then Secrets
     /// Manager, then the first match.
     private static func withService(_ name: String, on resource: String, among services: [Service]) -> String {
-        let actions = ([Service.secretsManager] + services).flatMap { service in service.operations.map { "\(service.name):\($0.action)" } }
+        let actions = ([Service.secretsManager] + services).flatMap { service in
+            service.operations.map { "\(service.name):\($0.action)" }
+        }
         let all = actions + permissionOnlyActions + reEncryptActions.values
         let candidates = all.filter { $0.lowercased().hasSuffix(":" + name.lowercased()) }
         let service = resource.hasPrefix("alias/") ? Service.kms.name : QueriedResource.service(of: resource) ?? ""
@@ -84,7 +101,9 @@ struct QueriedAction {
     /// Whether the action targets a secret that must be named.
     var needsSecret: Bool { operation is any SecretIDOperation.Type }
     /// Whether policies can allow the action only on `*`.
-    var isAccountLevel: Bool { service != Service.lambda.name && operation.map { Self.accountLevelOperations.contains($0.name) } ?? false }
+    var isAccountLevel: Bool {
+        service != Service.lambda.name && operation.map { Self.accountLevelOperations.contains($0.name) } ?? false
+    }
     /// Whether the action always reads or writes a secret value.
     var needsValue: Bool { readsValue || action.name == "secretsmanager:PutSecretValue" }
     var readsValue: Bool { operation is GetSecretValue.Type }
@@ -95,7 +114,8 @@ struct QueriedAction {
         if operation is SearchSecrets.Type { return Action("secretsmanager:ListSecrets") }
         if action.name == "conclave:SearchParameters" { return Action("ssm:DescribeParameters") }
         if operation is AbandonRotation.Type { return Action("secretsmanager:\(CancelRotateSecret.name)") }
-        return operation is RetryRotation.Type || operation is TestRotation.Type ? Action("secretsmanager:\(RotateSecret.name)") : nil
+        return operation is RetryRotation.Type || operation is TestRotation.Type
+            ? Action("secretsmanager:\(RotateSecret.name)") : nil
     }
     /// A second action that the call always needs on the same secret. See ``Operation/additionalPermissions(_:_:)``.
     var additionalAction: String? {
@@ -107,10 +127,13 @@ struct QueriedAction {
     var needsNoPermission: Bool { operation is GetSessionToken.Type || operation is GetConsoleSession.Type }
     /// Whether only an explicit Deny refuses the action, because its results are authorized secret by secret.
     var needsNoAllow: Bool {
-        ["conclave:ListMissingRights", "conclave:SearchParameters", "conclave:SearchSecrets", "conclave:WatchSecrets"].contains(action.name)
+        ["conclave:ListMissingRights", "conclave:SearchParameters", "conclave:SearchSecrets", "conclave:WatchSecrets"]
+            .contains(action.name)
     }
     /// Whether a role's trust policy decides when the action targets that role.
-    var usesTrustPolicy: Bool { ["sts:assumerole", "sts:tagsession", "sts:setsourceidentity"].contains(action.name.lowercased()) }
+    var usesTrustPolicy: Bool {
+        ["sts:assumerole", "sts:tagsession", "sts:setsourceidentity"].contains(action.name.lowercased())
+    }
     /// Whether the action assumes a role, which the role's trust policy must allow.
     var assumesRole: Bool { action.name == "sts:AssumeRole" }
 }

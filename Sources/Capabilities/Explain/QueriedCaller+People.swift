@@ -8,17 +8,23 @@ internal import State
 extension QueriedCaller {
     /// Returns one caller for each role that the person is signed in to, newest first. Empty if `name` is an ARN or the
     /// name of a user or role.
-    static func sessions(ofPerson name: String, _ services: Services, in account: AccountID?) throws -> [QueriedCaller] {
-        guard !name.hasPrefix("arn:"), try arn(ofName: name, services, in: account) == nil, let settings = try services.state.store.signInSettings()
+    static func sessions(ofPerson name: String, _ services: Services, in account: AccountID?) throws -> [QueriedCaller]
+    {
+        guard !name.hasPrefix("arn:"), try arn(ofName: name, services, in: account) == nil,
+            let settings = try services.state.store.signInSettings()
         else { return [] }
         var roles: Set<String> = []
         let partition = services.scope.partition
-        return try services.signIns(of: name, in: account).filter { roles.insert($0.role.arn).inserted }.map { session in
+        return try services.signIns(of: name, in: account).filter { roles.insert($0.role.arn).inserted }.map {
+            session in
             let role = session.role
             let person = session.person
             let provider = settings.providerARN(account: role.account.description, partition: partition)
-            return try QueriedCaller("arn:\(partition):sts::\(role.account):assumed-role/\(role.name)/\(person.name)", services).signedIn(
-                as: person.facts, session.reference, Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
+            return try QueriedCaller(
+                "arn:\(partition):sts::\(role.account):assumed-role/\(role.name)/\(person.name)", services
+            ).signedIn(
+                as: person.facts, session.reference,
+                Session.WebIdentity(provider: provider, subject: person.subject, audience: settings.clientId),
                 partition: partition)
         }
     }
@@ -30,12 +36,16 @@ extension Services {
     ///
     /// - Throws: ``OperatorError`` if several people have the name.
     func signIns(of name: String, in account: AccountID?) throws -> [SignInSession] {
-        let all = try state.store.signIns(at: now()) { $0.person.hasName(name) && [nil, $0.role.account].contains(account) }
+        let all = try state.store.signIns(at: now()) {
+            $0.person.hasName(name) && [nil, $0.role.account].contains(account)
+        }
         let verified = all.filter { $0.person.hasVerifiedName(name) }
         let sessions = verified.isEmpty ? all : verified
         let subjects = Set(sessions.map(\.person.subject)).sorted()
         guard subjects.count <= 1 else {
-            throw OperatorError("\(subjects.count) people have the name '\(name)': give a subject, such as \(subjects[0]) or \(subjects[1])")
+            throw OperatorError(
+                "\(subjects.count) people have the name '\(name)': give a subject, such as \(subjects[0]) or \(subjects[1])"
+            )
         }
         return sessions.sorted { $0.startedAt > $1.startedAt }
     }

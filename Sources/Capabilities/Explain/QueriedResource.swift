@@ -48,7 +48,9 @@ struct QueriedResource {
     init(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws {
         let account = caller.principal.account
         if text == "*" {
-            guard !action.needsSecret else { throw OperatorError("\(action.action.name) is done to one secret: name it with --resource") }
+            guard !action.needsSecret else {
+                throw OperatorError("\(action.action.name) is done to one secret: name it with --resource")
+            }
             name = ResourceName.any(in: account)
             self.text = text
             return
@@ -57,15 +59,22 @@ struct QueriedResource {
             let noun = action.isAboutSecrets ? "secret" : "key"
             throw OperatorError("\(action.action.name) concerns no \(noun) in particular: ask with --resource '*'")
         }
-        if let guide = services.state.components(of: (any ResourceExplainer).self).first(where: { $0.service == action.service }) {
-            self = QueriedResource(try guide.resource(named: text, for: action.action, of: caller.account.basis.account))
+        if let guide = services.state.components(of: (any ResourceExplainer).self).first(where: {
+            $0.service == action.service
+        }) {
+            self = QueriedResource(
+                try guide.resource(named: text, for: action.action, of: caller.account.basis.account))
         } else if action.isAboutSecrets || action.needsSecret || Self.service(of: text) == Service.secretsManager.name {
             self = try Self.secret(text, for: action, by: caller, services)
         } else if action.service == Service.kms.name {
             // An alias operation targets the alias itself, not its key.
             let isAlias = action.action.name.hasSuffix("Alias") && text.contains("alias/")
-            self = try isAlias ? Self.alias(text, for: action, by: caller, services) : Self.key(named: text, by: caller, services)
-        } else if action.service == Service.lambda.name, let arn = FunctionARN(text, of: caller.account.basis.account, in: services.scope) {
+            self =
+                try isAlias
+                ? Self.alias(text, for: action, by: caller, services) : Self.key(named: text, by: caller, services)
+        } else if action.service == Service.lambda.name,
+            let arn = FunctionARN(text, of: caller.account.basis.account, in: services.scope)
+        {
             self = try Self.function(arn, for: action, by: caller, services)
         } else if action.usesTrustPolicy, action.assumesRole || text.contains(":role/") {
             self = try Self.role(text, for: action, services)
@@ -75,21 +84,30 @@ struct QueriedResource {
     }
 
     /// - Returns: The ARN's service field; nil if the text has none.
-    static func service(of arn: String) -> String? { arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(2).first.map(String.init) }
+    static func service(of arn: String) -> String? {
+        arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(2).first.map(String.init)
+    }
 
     private init(_ name: ResourceName?, _ text: String, for action: QueriedAction) throws(OperatorError) {
-        guard let name else { throw OperatorError("'\(text)' is not an ARN: \(action.action.name) wants the ARN of what it is done to, or '*'") }
+        guard let name else {
+            throw OperatorError(
+                "'\(text)' is not an ARN: \(action.action.name) wants the ARN of what it is done to, or '*'")
+        }
         self.name = name
         self.text = text
     }
 
     /// As in ``AccessCheck``, the resource counts as the caller's own, whatever account its ARN names: AWS's managed
     /// policies have the account `aws`.
-    private static func other(_ text: String, for action: QueriedAction, by caller: QueriedCaller) throws(OperatorError) -> QueriedResource {
+    private static func other(_ text: String, for action: QueriedAction, by caller: QueriedCaller) throws(OperatorError)
+        -> QueriedResource
+    {
         let facts = caller.account.identities.resourceAttributes(of: text)
-        var resource = try QueriedResource(AccessCheck.name(ofIdentity: facts.arn, owner: caller.principal.account), facts.arn, for: action)
+        var resource = try QueriedResource(
+            AccessCheck.name(ofIdentity: facts.arn, owner: caller.principal.account), facts.arn, for: action)
         resource.facts = facts
-        if let owner = ResourceName(arn: text).flatMap({ AccountID($0.account) }), owner != caller.account.basis.account {
+        if let owner = ResourceName(arn: text).flatMap({ AccountID($0.account) }), owner != caller.account.basis.account
+        {
             resource.blocker = ("No call reaches this in another account.", "Call as somebody of the account \(owner).")
         }
         return resource
@@ -103,40 +121,56 @@ struct QueriedResource {
         resource.policy = owner.flatMap { AssumableRole(arn, in: $0) }?.trustPolicy
         guard resource.policy == nil else { return resource }
         if owner?.isDisabled == true {
-            resource.blocker = ("The role's account is disabled.", "Enable the account: conclave account enable \(resource.name.account)")
+            resource.blocker = (
+                "The role's account is disabled.",
+                "Enable the account: conclave account enable \(resource.name.account)"
+            )
         } else if let fullARN = resource.facts?.arn, fullARN != arn {
             resource.blocker = ("There is no role \(arn).", "Name the role by its exact ARN: \(fullARN)")
         } else {
-            resource.blocker = ("There is no role \(arn).", "Create the role; 'aws iam list-roles' shows those that there are.")
+            resource.blocker = (
+                "There is no role \(arn).", "Create the role; 'aws iam list-roles' shows those that there are."
+            )
         }
         return resource
     }
 
-    private static func function(_ arn: FunctionARN, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
+    private static func function(
+        _ arn: FunctionARN, for action: QueriedAction, by caller: QueriedCaller, _ services: Services
+    ) throws -> QueriedResource {
         var resource = try QueriedResource(ResourceName(arn: arn.description), arn.description, for: action)
         resource.function = try services.state.store.function(arn)
         resource.policy = resource.function?.policy
         resource.policyLabel = "the function's policy"
         if arn.key.account != caller.account.basis.account {
-            resource.blocker = ("Functions can only be reached from their own account.", "Call as somebody of the account \(arn.key.account).")
+            resource.blocker = (
+                "Functions can only be reached from their own account.",
+                "Call as somebody of the account \(arn.key.account)."
+            )
         }
         return resource
     }
 
     /// Changing an alias also needs the same permission on each key that the change touches.
-    private static func alias(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
+    private static func alias(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services)
+        throws -> QueriedResource
+    {
         let account = caller.account.basis.account
         let arn = text.hasPrefix("alias/") ? services.scope.kmsARN(account: account, text) : text
         var resource = try other(arn, for: action, by: caller)
         let name = String(arn.split(separator: ":").last ?? "")
         if name.hasPrefix(KMS.reservedAliasPrefix) {
-            resource.blocker = ("Aliases that begin with \(KMS.reservedAliasPrefix) are reserved: nobody can change them.", "Use another name.")
+            resource.blocker = (
+                "Aliases that begin with \(KMS.reservedAliasPrefix) are reserved: nobody can change them.",
+                "Use another name."
+            )
         }
         if action.action.name != "kms:CreateAlias", let key = try services.keys.key(.alias(account, name)) {
             resource.dependency = (action.action.name, key.arn)
         }
         if action.action.name != "kms:DeleteAlias" {
-            resource.note = "The call also needs \(action.action.name) on the key that the alias is to name: ask again with that key."
+            resource.note =
+                "The call also needs \(action.action.name) on the key that the alias is to name: ask again with that key."
         }
         return resource
     }
@@ -154,7 +188,9 @@ struct QueriedResource {
 
     /// Returns the resource as it would appear if the secret did not exist. Nil unless the resource is an existing
     /// secret.
-    func asIfAbsent(in scope: ARNScope) -> QueriedResource? { secretAddress.map { QueriedResource(SecretFacts(missing: $0, in: scope)) } }
+    func asIfAbsent(in scope: ARNScope) -> QueriedResource? {
+        secretAddress.map { QueriedResource(SecretFacts(missing: $0, in: scope)) }
+    }
 
     private init(_ guided: ResourceAccessDetails) {
         name = guided.name
@@ -172,15 +208,20 @@ struct QueriedResource {
         policy = secretFacts.policy
     }
 
-    init(_ key: LoadedKey) { 
-    name = key.name
-    text = key.arn
-    self.key = key
-    policy = key.policy
-    policyLabel = "the key's policy" }
+    init(_ key: LoadedKey) {
+        name = key.name
+        text = key.arn
+        self.key = key
+        policy = key.policy
+        policyLabel = "the key's policy"
+    }
 
-    private static func key(named text: String, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
-        guard let name = try? KeyName(text, for: caller.account.basis.account, in: services.scope), let key = try services.keys.key(name) else {
+    private static func key(named text: String, by caller: QueriedCaller, _ services: Services) throws
+        -> QueriedResource
+    {
+        guard let name = try? KeyName(text, for: caller.account.basis.account, in: services.scope),
+            let key = try services.keys.key(name)
+        else {
             throw OperatorError("this region has no KMS key '\(text)': name one by its id, its ARN or an alias")
         }
         var resource = QueriedResource(key)
@@ -188,22 +229,29 @@ struct QueriedResource {
         return resource
     }
 
-    private init(newSecret name: ResourceName, arn: String, called secretName: String) { 
-    self.name = name
-    text = arn
-    newSecretName = secretName }
+    private init(newSecret name: ResourceName, arn: String, called secretName: String) {
+        self.name = name
+        text = arn
+        newSecretName = secretName
+    }
 
-    private static func secret(_ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services) throws -> QueriedResource {
+    private static func secret(
+        _ text: String, for action: QueriedAction, by caller: QueriedCaller, _ services: Services
+    ) throws -> QueriedResource {
         let account = caller.principal.account
         let identifier = SecretIdentifier(text, in: services.scope)
         if case .elsewhere(_, let region) = identifier {
-            throw OperatorError("'\(text)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)")
+            throw OperatorError(
+                "'\(text)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)"
+            )
         }
         guard let callerID = AccountID(account), let address = identifier.address(for: callerID),
             let newName = ResourceName(newSecret: text, in: account, services.scope)
         else { throw OperatorError("'\(text)' is neither the name nor the ARN of a secret") }
         if action.createsSecret {
-            return QueriedResource(newSecret: newName, arn: services.scope.arn(ofSecret: text, in: account), called: address.key.name.rawValue)
+            return QueriedResource(
+                newSecret: newName, arn: services.scope.arn(ofSecret: text, in: account),
+                called: address.key.name.rawValue)
         }
         if let stored = try services.state.store.protection(of: address) {
             var resource = QueriedResource(services.identities.facts(of: stored))

@@ -17,7 +17,9 @@ package struct KMSCapability: Capability {
 
     package init(on node: NodeContext) { self.node = node }
 
-    package func makeComponents() -> [any Component] { [KMSKeyCache(store: node.store, applier: node.member.node.applier)] }
+    package func makeComponents() -> [any Component] {
+        [KMSKeyCache(store: node.store, applier: node.member.node.applier)]
+    }
     package func serve(_ services: Services) -> [any LeaderTask] { [KeySweeper(logger: node.logger)] }
     package func addMetrics(to page: inout MetricsPage) {}
     package func findings() async throws -> [Finding] { [] }

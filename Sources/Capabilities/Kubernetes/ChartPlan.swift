@@ -41,7 +41,9 @@ package struct ChartPlan: Decodable, Sendable {
 
     init(_ text: String) throws(CommandFailure) {
         guard let plan = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)) else {
-            throw CommandFailure(description: "\(EnvironmentVariables.kubernetes) is not what the Helm chart sets; use the chart of this release")
+            throw CommandFailure(
+                description:
+                    "\(EnvironmentVariables.kubernetes) is not what the Helm chart sets; use the chart of this release")
         }
         self = plan
         self.text = text
@@ -54,25 +56,33 @@ package struct ChartPlan: Decodable, Sendable {
     }
 
     static func required() throws(CommandFailure) -> ChartPlan {
-        guard let plan = try fromEnvironment() else { throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'") }
+        guard let plan = try fromEnvironment() else {
+            throw CommandFailure(description: "only the Helm chart runs this command; see 'helm install --help'")
+        }
         return plan
     }
 
     func check(region actual: String) throws(CommandFailure) {
         guard let region, region != actual else { return }
-        throw CommandFailure(description: "the cluster's region is \(actual), and cannot change to \(region); set region to \(actual)")
+        throw CommandFailure(
+            description: "the cluster's region is \(actual), and cannot change to \(region); set region to \(actual)")
     }
 
     /// Checks that the plan's account is one of the cluster's. An adopted cluster may have several.
     func check(accounts actual: [String]) throws(CommandFailure) {
         guard let account, !account.isEmpty, !actual.contains(account) else { return }
-        let listed = actual.isEmpty ? "none" : actual.prefix(3).joined(separator: ", ") + (actual.count > 3 ? " and others" : "")
-        throw CommandFailure(description: "only a new cluster gets the account \(account), and this one has \(listed); leave account empty")
+        let listed =
+            actual.isEmpty ? "none" : actual.prefix(3).joined(separator: ", ") + (actual.count > 3 ? " and others" : "")
+        throw CommandFailure(
+            description:
+                "only a new cluster gets the account \(account), and this one has \(listed); leave account empty")
     }
 
     /// The ordinal of the pod with this name; nil if the pod is not part of the StatefulSet.
     func ordinal(ofPod pod: some StringProtocol) -> Int? {
-        guard pod.hasPrefix(name + "-"), let number = Int(pod.dropFirst(name.count + 1)), number >= 0 else { return nil }
+        guard pod.hasPrefix(name + "-"), let number = Int(pod.dropFirst(name.count + 1)), number >= 0 else {
+            return nil
+        }
         return pod == "\(name)-\(number)" ? number : nil
     }
 

@@ -14,19 +14,23 @@ enum ConclaveSubprocess {
             let devNull = open("/dev/null", O_WRONLY | O_CLOEXEC)
             defer { close(devNull) }
             var pipeEnds: [CInt] = [0, 0]
-            guard devNull >= 0, pipe(&pipeEnds) == 0 else { throw CommandFailure(description: "cannot open a file: \(String(cString: strerror(errno)))") }
+            guard devNull >= 0, pipe(&pipeEnds) == 0 else {
+                throw CommandFailure(description: "cannot open a file: \(String(cString: strerror(errno)))")
+            }
             defer { close(pipeEnds[0]) }
             let process: pid_t
             do {
                 defer { close(pipeEnds[1]) }
-                process = try ChildProcess.startConclave(arguments, variables: Set(EnvironmentVariables.names), output: devNull, error: pipeEnds[1])
+                process = try ChildProcess.startConclave(
+                    arguments, variables: Set(EnvironmentVariables.names), output: devNull, error: pipeEnds[1])
             }
             let errorOutput = readTail(of: pipeEnds[0])
             var status: CInt = 0
             while waitpid(process, &status, 0) < 0, errno == EINTR {}
             guard status != 0 else { return }
             let name = arguments.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
-            throw CommandFailure(description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
+            throw CommandFailure(
+                description: "'conclave \(name)' failed" + (errorOutput.isEmpty ? "" : ": \(errorOutput)"))
         }
     }
 
@@ -34,7 +38,11 @@ enum ConclaveSubprocess {
         var text = [UInt8]()
         var chunk = [UInt8](repeating: 0, count: errorOutputByteCountMax)
         while case let count = read(descriptor, &chunk, errorOutputByteCountMax), count != 0 {
-            if count > 0 { text = (text + chunk[..<count]).suffix(errorOutputByteCountMax) } else if errno != EINTR { break }
+            if count > 0 {
+                text = (text + chunk[..<count]).suffix(errorOutputByteCountMax)
+            } else if errno != EINTR {
+                break
+            }
         }
         return String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }

@@ -20,7 +20,10 @@ package struct KubernetesCapability: Capability {
         // Ignoring the error is safe: `serve` refuses to start with an invalid plan.
         let plan = try? ChartPlan.fromEnvironment()
         let failures = ReconcileFailures(logger: node.logger)
-        releaseReconciler = plan.map { ReleaseReconciler(node: node, kubernetes: KubernetesClient(plan: $0), failures: ReconcileFailures(logger: node.logger)) }
+        releaseReconciler = plan.map {
+            ReleaseReconciler(
+                node: node, kubernetes: KubernetesClient(plan: $0), failures: ReconcileFailures(logger: node.logger))
+        }
         podReconciler = plan.map { PodReconciler(node: node, plan: $0, failures: failures).start() }
         podFailures = failures
     }
@@ -28,13 +31,18 @@ package struct KubernetesCapability: Capability {
     package func makeComponents() -> [any Component] { [] }
     package func serve(_ services: Services) -> [any LeaderTask] { releaseReconciler.map { [$0] } ?? [] }
     package func addMetrics(to page: inout MetricsPage) {}
-    package func findings() async throws -> [Finding] { podFailures.findings + (releaseReconciler?.failures.findings ?? []) }
+    package func findings() async throws -> [Finding] {
+        podFailures.findings + (releaseReconciler?.failures.findings ?? [])
+    }
     package func close() async { podReconciler?.cancel() }
 }
 
 /// Hidden from the help, since only the chart's containers run these commands.
 struct KubernetesCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kubernetes", abstract: "The commands that the containers of the Helm chart run.", shouldDisplay: false,
-        subcommands: [BootstrapCommand.self, ReportCommand.self, PrepareCommand.self, LeaveCommand.self, TestCommand.self])
+        commandName: "kubernetes", abstract: "The commands that the containers of the Helm chart run.",
+        shouldDisplay: false,
+        subcommands: [
+            BootstrapCommand.self, ReportCommand.self, PrepareCommand.self, LeaveCommand.self, TestCommand.self,
+        ])
 }

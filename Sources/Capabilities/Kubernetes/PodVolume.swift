@@ -40,5 +40,7 @@ package struct PodVolume: Sendable {
         return destination
     }
 
-    private static func remove(_ path: String) throws { if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) } }
+    private static func remove(_ path: String) throws {
+        if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) }
+    }
 }

@@ -5,7 +5,8 @@ package import Operator
 import Processes
 package import State
 
-/// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to secrets.
+/// AWS Systems Manager's Parameter Store: parameters with their versions, labels and policies, and references to
+/// secrets.
 package struct ParameterStoreCapability: Capability {
     package static var state: StateDescription { ParameterState.description }
     package static var services: [Service] { [.parameterStore, .parameterSearch] }
@@ -29,7 +30,9 @@ package struct ParameterStoreCapability: Capability {
     package func addMetrics(to page: inout MetricsPage) {
         // If the counts cannot be read, the findings check reports the error.
         guard let accounts = try? node.store.parameterCounts() else { return }
-        let samples = ParameterTier.allCases.map { tier in ([("tier", tier.name)], accounts.reduce(0) { $0 + Int($1.counts[tier]) }) }
+        let samples = ParameterTier.allCases.map { tier in
+            ([("tier", tier.name)], accounts.reduce(0) { $0 + Int($1.counts[tier]) })
+        }
         page.add("conclave_parameters", .gauge, "Parameters of all accounts, by tier.", samples)
     }
 

@@ -12,7 +12,9 @@ package struct ProvidersCapability: Capability {
     package static var services: [Service] { [] }
     package static var commands: [any ParsableCommand.Type] { [ProviderCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(IssuerRequest.self) { try await $1.answer($0.providers, on: $0.node) }] }
+    package static var requests: [AdminRoute<Self>] {
+        [AdminRoute(IssuerRequest.self) { try await $1.answer($0.providers, on: $0.node) }]
+    }
 
     private let node: NodeContext
     private let providers: IdentityProviders
@@ -35,7 +37,9 @@ package struct ProvidersCapability: Capability {
 
     package func findings() async throws -> [Finding] {
         let stale = try node.store.providerRecords().compactMap { $0.record.finding(at: providers.handle.now) }
-        guard let pods = try node.store.podTrust(), pods.usesFetchedKeys, try !providers.allows(pods.issuer) else { return stale }
+        guard let pods = try node.store.podTrust(), pods.usesFetchedKeys, try !providers.allows(pods.issuer) else {
+            return stale
+        }
         let podsBlocked = Finding(
             "provider-not-allowed", .warning, subject: "pods",
             text: "No pod can join or replace a lost node: nodes may not fetch the keys of \(pods.issuer).",

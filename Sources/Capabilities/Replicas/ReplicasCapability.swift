@@ -16,18 +16,22 @@ package struct ReplicasCapability: Capability {
     package static var services: [Service] { [.adminQueries(ListRegions.self)] }
     package static var commands: [any ParsableCommand.Type] { [RegionCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }] }
+    package static var requests: [AdminRoute<Self>] {
+        [AdminRoute(RegionRequest.self) { try await $1.answer(by: $0.listener.handler) }]
+    }
 
     private let node: NodeContext
     private let listener: RegionListener
     private let contacts = RegionContactTracker()
 
-    package init(on node: NodeContext) { 
-    self.node = node
-    listener = node.prepared(RegionListener.self) }
+    package init(on node: NodeContext) {
+        self.node = node
+        listener = node.prepared(RegionListener.self)
+    }
 
     package func makeComponents() -> [any Component] {
-        let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) { [store = node.store, contacts] in
+        let findings = ResourceFindings<Self>(codes: ["replica-failed", "account-replica-failed"]) {
+            [store = node.store, contacts] in
             try ReplicaFindings(store: store, contacts: contacts, scope: $0).findings(at: WallClock.now)
         }
         return [findings]
@@ -36,7 +40,9 @@ package struct ReplicasCapability: Capability {
     package func serve(_ services: Services) -> [any LeaderTask] {
         let member = node.member
         let clock = node.member.node.clock
-        let localCluster = LocalClusterContext(services.state, overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }) { try await member.credential() }
+        let localCluster = LocalClusterContext(
+            services.state, overwriteAuthorizer: ReplicationAuthorizer(services), clock: { clock.now }
+        ) { try await member.credential() }
         listener.open(localCluster)
         var replicator = RegionReplicator(localCluster, group: MultiThreadedEventLoopGroup.singleton)
         replicator.contacts = contacts
@@ -46,13 +52,18 @@ package struct ReplicasCapability: Capability {
     package func addMetrics(to page: inout MetricsPage) {
         let lags =
             (try? node.store.regions().map { record in
-                (labels: [("region", record.region.name)], lag: try RegionLag(of: record.region.name, in: node.store, at: WallClock.now))
+                (
+                    labels: [("region", record.region.name)],
+                    lag: try RegionLag(of: record.region.name, in: node.store, at: WallClock.now)
+                )
             }) ?? []
         page.add(
-            "conclave_region_lag_seconds", .gauge, "How long the oldest change has waited that a paired region has not confirmed.",
+            "conclave_region_lag_seconds", .gauge,
+            "How long the oldest change has waited that a paired region has not confirmed.",
             lags.map { (labels: $0.labels, value: $0.lag.seconds) })
         page.add(
-            "conclave_region_waiting_changes", .gauge, "Secrets and shared accounts with changes that a paired region has not confirmed.",
+            "conclave_region_waiting_changes", .gauge,
+            "Secrets and shared accounts with changes that a paired region has not confirmed.",
             lags.map { (labels: $0.labels, value: $0.lag.changeCount) })
     }
 

@@ -14,14 +14,17 @@ package struct RotationCapability: Capability {
     package static var services: [Service] { [.lambda, .conclaveRotation] }
     package static var commands: [any ParsableCommand.Type] { [RotationCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }] }
+    package static var requests: [AdminRoute<Self>] {
+        [AdminRoute(RotationRequest.self) { try await $1.answer(on: $0.node) }]
+    }
 
     private let node: NodeContext
     private let rotationFindings: RotationFindings
 
-    package init(on node: NodeContext) { 
-    self.node = node
-    rotationFindings = RotationFindings(store: node.store) }
+    package init(on node: NodeContext) {
+        self.node = node
+        rotationFindings = RotationFindings(store: node.store)
+    }
 
     package func makeComponents() -> [any Component] {
         let runners = RunnerRegistry { [member = node.member] in try await member.queryWorkers($0) }
@@ -36,10 +39,14 @@ package struct RotationCapability: Capability {
 
     package func addMetrics(to page: inout MetricsPage) {
         guard let counts = try? node.store.rotationProblemCounts(at: WallClock.now) else { return }
-        page.add("conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failing)
-        page.add("conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", counts.overdue)
+        page.add(
+            "conclave_rotations_failing", .gauge, "Secrets whose rotation has failed, or is stuck.", counts.failing)
+        page.add(
+            "conclave_rotations_overdue", .gauge, "Secrets whose window has closed without a rotation.", counts.overdue)
         guard let isPaused = try? node.store.areRotationsPaused() else { return }
-        page.add("conclave_rotations_paused", .gauge, "Whether a restored cluster still waits for 'conclave rotation resume'.", isPaused ? 1 : 0)
+        page.add(
+            "conclave_rotations_paused", .gauge,
+            "Whether a restored cluster still waits for 'conclave rotation resume'.", isPaused ? 1 : 0)
     }
 
     package func findings() async throws -> [Finding] {
@@ -50,7 +57,9 @@ package struct RotationCapability: Capability {
 }
 
 extension RotationCapability {
-    package static var pauseFlag: StatusFlag { StatusFlag("rotationsPaused", notice: pauseNotice()) { try $0.store.areRotationsPaused() } }
+    package static var pauseFlag: StatusFlag {
+        StatusFlag("rotationsPaused", notice: pauseNotice()) { try $0.store.areRotationsPaused() }
+    }
 
     /// The notice that commands print when the cluster's rotations are paused.
     package static func pauseNotice(dataDirectory: String = "DIRECTORY") -> String {

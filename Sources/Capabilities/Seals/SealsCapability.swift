@@ -12,8 +12,12 @@ package struct SealsCapability: Capability {
     package static var state: StateDescription { SealsState.description }
     package static var services: [Service] { [.adminQueries(ListSeals.self)] }
     package static var commands: [any ParsableCommand.Type] { [] }
-    package static var operatorCommands: [any ParsableCommand.Type] { [SealCommands.self, OperatorClose.self, OperatorOpen.self] }
-    package static var requests: [AdminRoute<Self>] { [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .adminQuery(ListSeals.self)] }
+    package static var operatorCommands: [any ParsableCommand.Type] {
+        [SealCommands.self, OperatorClose.self, OperatorOpen.self]
+    }
+    package static var requests: [AdminRoute<Self>] {
+        [AdminRoute(SealRequest.self) { try await $0.handler.answer($1) }, .adminQuery(ListSeals.self)]
+    }
 
     private let handler: SealHandler
     private let backgroundTasks: [Task<Void, Never>]
@@ -22,7 +26,9 @@ package struct SealsCapability: Capability {
         let task = SealTask(node, keys: node.prepared(SealKeyProvider.self))
         let closer = node.prepared(NodeCloser.self)
         handler = SealHandler(task: task, closer: closer)
-        backgroundTasks = [Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) }]
+        backgroundTasks = [
+            Task { await task.run() }, Task { await closer.watch(as: node.member.node.id, by: node.member.node.clock) },
+        ]
     }
 
     package func makeComponents() -> [any Component] { [] }

@@ -31,11 +31,16 @@ package struct SecretsCapability<Main: SecretObserverProvider>: Capability {
         let keyTerm = node.store.keyring.currentTerm
         let applier = log.applier
         let clock = log.clock
-        let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) { applier.whenEverythingIsVisible($0) }
+        let recorder = AccessRecorder(log: log, keyTerm: keyTerm, clock: { clock.now }) {
+            applier.whenEverythingIsVisible($0)
+        }
         let findings = ResourceFindings<Self>(codes: ExpiryFindings.codes) { [store = node.store] in
             try ExpiryFindings(store: store, now: clock.now, scope: $0).all()
         }
-        return [recorder, SecretPolicyPresenceCache(store: node.store, applier: applier), SecretFindingPermissions(), findings]
+        return [
+            recorder, SecretPolicyPresenceCache(store: node.store, applier: applier), SecretFindingPermissions(),
+            findings,
+        ]
     }
 
     package func serve(_ services: Services) -> [any LeaderTask] { [DeletionSweeper(logger: node.logger)] }

@@ -29,7 +29,8 @@ package struct SecretsManagerCapability: Capability {
             node.counters.calls(of: .secretsManager).map { (labels: dimensions("API", $0.operation), value: $0.count) })
         guard let count = try? node.store.secretCount() else { return }
         page.add(
-            "aws_secretsmanager_resource_count_maximum", .gauge, "ResourceCount of AWS/SecretsManager: the secrets of the cluster.",
+            "aws_secretsmanager_resource_count_maximum", .gauge,
+            "ResourceCount of AWS/SecretsManager: the secrets of the cluster.",
             [(labels: dimensions("Resource", "SecretCount"), value: count)])
     }
 

@@ -8,13 +8,16 @@ internal import Synchronization
 /// Lets people sign in with their company's OpenID Connect provider and get a role session.
 package struct SignInCapability: Capability {
     package static var state: StateDescription { SignInState.description }
-    package static var services: [Service] { [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions] }
+    package static var services: [Service] {
+        [.adminQueries(DescribeSignIn.self, ListSignInSessions.self), .consoleSessions, .endSignInSessions]
+    }
     package static var commands: [any ParsableCommand.Type] { [SignInCommands.self] }
     package static var operatorCommands: [any ParsableCommand.Type] { [] }
 
     package static var requests: [AdminRoute<Self>] {
         [
-            AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) }, AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
+            AdminRoute(SignInRequest.self) { try await $1.answer(on: $0.node) },
+            AdminRoute(CheckSignIn.self) { try await $1.answer(on: $0.node) },
             .adminQuery(DescribeSignIn.self), .adminQuery(ListSignInSessions.self),
         ]
     }
@@ -22,9 +25,10 @@ package struct SignInCapability: Capability {
     private let node: NodeContext
     private let site: SignInSite
 
-    package init(on node: NodeContext) { 
-    self.node = node
-    site = SignInSite(logger: node.logger) }
+    package init(on node: NodeContext) {
+        self.node = node
+        site = SignInSite(logger: node.logger)
+    }
 
     package func makeComponents() -> [any Component] { [SignInDirectory(store: node.store), site] }
     package func serve(_ services: Services) -> [any LeaderTask] { [SignInSweeper(logger: node.logger)] }
@@ -35,12 +39,18 @@ package struct SignInCapability: Capability {
         let settings = stored.settings
         let providers = try node.services().state.component(IdentityProviders.self)
         do throws(ProviderFailure) {
-            try providers.checkEndpoints(of: settings.issuer) { [$0.tokenEndpoint, settings.asksUserinfo ? $0.userinfoEndpoint : nil] }
+            try providers.checkEndpoints(of: settings.issuer) {
+                [$0.tokenEndpoint, settings.asksUserinfo ? $0.userinfoEndpoint : nil]
+            }
             return site.failures.withLock { $0.findings(under: stored, at: .now) }
         } catch {
             guard error.kind == .notAllowed else { throw error }
             let advice = "Run 'conclave sign-in enable' again, with --allow-host for each other host of the provider."
-            return [Finding("provider-not-allowed", .warning, subject: "sign-in", text: "Nobody can sign in: \(error).", advice: advice)]
+            return [
+                Finding(
+                    "provider-not-allowed", .warning, subject: "sign-in", text: "Nobody can sign in: \(error).",
+                    advice: advice)
+            ]
         }
     }
 

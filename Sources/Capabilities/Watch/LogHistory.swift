@@ -13,7 +13,9 @@ struct LogHistory: StateObserver {
 
     static func currentID(in store: StateStore) throws -> [UInt8] {
         let key = key
-        return try store.environment.read { txn in try store.open(store.tables.cluster, key: key.span.bytes, in: txn) ?? [] }
+        return try store.environment.read { txn in
+            try store.open(store.tables.cluster, key: key.span.bytes, in: txn) ?? []
+        }
     }
 
     func handle(_ event: StateEvent, in transition: inout Transition, _ txn: inout WriteTransaction) throws {

@@ -53,8 +53,12 @@ struct VisibleChanges: Sendable {
         let reach = (secrets: rights?.readableSecretPrefixes, parameters: rights?.parameterReach)
         let found = try call.store.runQuery { store in
             (
-                try store.changes(of: watched.secrets, after: position, through: end, limit: limit, reach: reach.secrets, costMax: effortMax),
-                try store.changes(of: watched.parameters, after: position, through: end, limit: limit, reach: reach.parameters, costMax: effortMax)
+                try store.changes(
+                    of: watched.secrets, after: position, through: end, limit: limit, reach: reach.secrets,
+                    costMax: effortMax),
+                try store.changes(
+                    of: watched.parameters, after: position, through: end, limit: limit, reach: reach.parameters,
+                    costMax: effortMax)
             )
         }
         switch found {
@@ -67,7 +71,8 @@ struct VisibleChanges: Sendable {
 
     /// Merges both lists in log order and keeps the changes that the caller may read.
     private static func readable(
-        _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64, _ call: Call
+        _ secrets: ArraySlice<ChangedSecret>, _ parameters: ArraySlice<ChangedParameter>, through end: UInt64,
+        _ call: Call
     ) throws(APIError) -> VisibleChanges {
         var visible = VisibleChanges(position: end)
         var secrets = secrets

@@ -16,14 +16,18 @@ package struct WatchCapability: Capability {
 
     private let watchers: WatcherRegistry
 
-    package init(on node: NodeContext) { watchers = WatcherRegistry(feed: node.store.changeFeed, log: node.member.node) }
+    package init(on node: NodeContext) {
+        watchers = WatcherRegistry(feed: node.store.changeFeed, log: node.member.node)
+    }
 
     package func makeComponents() -> [any Component] { [watchers] }
     package func serve(_ services: Services) -> [any LeaderTask] { [] }
 
     package func addMetrics(to page: inout MetricsPage) {
         page.add("conclave_watchers", .gauge, "Calls that wait for changes at this node.", watchers.count)
-        page.add("conclave_watch_wakeups_total", .counter, "How often a change made a waiting call search the state.", watchers.wakeUpCount)
+        page.add(
+            "conclave_watch_wakeups_total", .counter, "How often a change made a waiting call search the state.",
+            watchers.wakeUpCount)
     }
 
     package func findings() async throws -> [Finding] { [] }
@@ -34,6 +38,7 @@ extension Service {
     /// The watch operation of the `conclave` service. A call's audit record names the secrets in its response, not
     /// everything that it watched.
     static let watch = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets.self], writes: .afterBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [WatchSecrets.self],
+        writes: .afterBarrier,
         recorded: RecordedParameters(""), secretMembers: [], components: secretComponents + [WatcherRegistry.self])
 }

@@ -25,10 +25,18 @@ enum WatchSecrets: Operation {
         let waitSeconds: Int64
 
         init(reading members: inout Members) {
-            secretIDs = members.optional("SecretIds", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
-            prefixes = members.optional("Prefixes", StringListShape(count: 0...100, element: StringShape(0...StateLimits.nameBytesMax))) ?? []
-            parameterNames = members.optional("ParameterNames", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
-            parameterPaths = members.optional("ParameterPaths", StringListShape(count: 0...100, element: StringShape(1...2_048))) ?? []
+            secretIDs =
+                members.optional("SecretIds", StringListShape(count: 0...1_000, element: StringShape(1...2_048))) ?? []
+            prefixes =
+                members.optional(
+                    "Prefixes", StringListShape(count: 0...100, element: StringShape(0...StateLimits.nameBytesMax)))
+                ?? []
+            parameterNames =
+                members.optional("ParameterNames", StringListShape(count: 0...1_000, element: StringShape(1...2_048)))
+                ?? []
+            parameterPaths =
+                members.optional("ParameterPaths", StringListShape(count: 0...100, element: StringShape(1...2_048)))
+                ?? []
             cursor = members.optional("Cursor", StringShape(1...256))
             waitSeconds = members.optional("WaitSeconds", IntegerShape(range: 0...300)) ?? 20
         }
@@ -42,14 +50,18 @@ enum WatchSecrets: Operation {
         func write(to json: inout JSONWriter) {
             json.member("Changes", objects: changes.secrets.map(Change.init))
             if !changes.parameters.isEmpty {
-                json.array("ParameterChanges", changes.parameters) { json, parameter in json.object { parameter.write(to: &$0, in: scope) } }
+                json.array("ParameterChanges", changes.parameters) { json, parameter in
+                    json.object { parameter.write(to: &$0, in: scope) }
+                }
             }
             json.member("Cursor", cursor)
             if changes.mustReadAgain { json.member("ReadAgain", true) }
         }
     }
 
-    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool { answer.readableBytesView.starts(with: #"{"Changes":[],"Cursor""#.utf8) }
+    static func isEmptyPoll(_ answer: ByteBuffer) -> Bool {
+        answer.readableBytesView.starts(with: #"{"Changes":[],"Cursor""#.utf8)
+    }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
@@ -59,10 +71,13 @@ enum WatchSecrets: Operation {
         let waitSeconds = input.waitSeconds
         return try call.current().flatMap { call throws(APIError) in
             guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
-                throw APIError(.unknownOperation, "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
+                throw APIError(
+                    .unknownOperation,
+                    "WatchSecrets works once every node of the cluster runs release 0.9 or later. Poll until then.")
             }
             _ = try rights(of: call)
-            let cursors = WatchCursorCodec(of: call.account, history: try call.store.runQuery(LogHistory.currentID), call.services.pageTokens)
+            let cursors = WatchCursorCodec(
+                of: call.account, history: try call.store.runQuery(LogHistory.currentID), call.services.pageTokens)
             // After the read barrier, this node has applied every index that a cursor of this history can refer to.
             let applied = call.services.state.applier.appliedIndex
             let scope = call.services.scope
@@ -96,16 +111,20 @@ enum WatchSecrets: Operation {
     }
 
     private static func watched(_ input: Input, _ call: Call) throws(APIError) -> WatchSet {
-        guard ![input.secretIDs, input.prefixes, input.parameterNames, input.parameterPaths].allSatisfy(\.isEmpty) else {
+        guard ![input.secretIDs, input.prefixes, input.parameterNames, input.parameterPaths].allSatisfy(\.isEmpty)
+        else {
             throw APIError(
                 .invalidParameter,
-                "Give at least one entry in SecretIds or Prefixes, or in ParameterNames or ParameterPaths. The empty prefix stands for all secrets.")
+                "Give at least one entry in SecretIds or Prefixes, or in ParameterNames or ParameterPaths. The empty prefix stands for all secrets."
+            )
         }
         guard input.prefixes.allSatisfy({ $0.isEmpty || SecretName($0) != nil }) else { throw .invalidName }
         var addresses: [SecretAddress] = []
         for id in input.secretIDs {
             guard let address = try call.target(id).address else {
-                throw APIError(.invalidParameter, "SecretIds has an ARN of another region. Watch that secret there, or watch its replica by name.")
+                throw APIError(
+                    .invalidParameter,
+                    "SecretIds has an ARN of another region. Watch that secret there, or watch its replica by name.")
             }
             addresses.append(address)
         }
@@ -114,12 +133,17 @@ enum WatchSecrets: Operation {
         guard ids.count == input.parameterNames.count else {
             throw APIError(
                 .invalidParameter,
-                "ParameterNames takes names and ARNs of this account's parameters, without a version or label. Watch a secret by SecretIds.")
+                "ParameterNames takes names and ARNs of this account's parameters, without a version or label. Watch a secret by SecretIds."
+            )
         }
         guard paths.count == input.parameterPaths.count else {
-            throw APIError(.invalidParameter, "ParameterPaths takes paths such as /prod/app, or / for all parameters. Watch secrets by Prefixes.")
+            throw APIError(
+                .invalidParameter,
+                "ParameterPaths takes paths such as /prod/app, or / for all parameters. Watch secrets by Prefixes.")
         }
-        return WatchSet(WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account), WatchedParameters(ids, paths: paths, in: call.account))
+        return WatchSet(
+            WatchedSecrets(addresses, prefixes: input.prefixes, in: call.account),
+            WatchedParameters(ids, paths: paths, in: call.account))
     }
 }
 

@@ -36,7 +36,8 @@ final class Watcher: @unchecked Sendable {
     /// The caller has been told of all changes up to this log index.
     private var position: UInt64
     /// The resources held while the call is waiting; nil once it has ended.
-    private var active: (promise: EventLoopPromise<VisibleChanges>, poll: LongPoll, subscription: ChangeFeed.Subscription)?
+    private var active:
+        (promise: EventLoopPromise<VisibleChanges>, poll: LongPoll, subscription: ChangeFeed.Subscription)?
     private var timer: Scheduled<Void>?
     private var delayTimer: Scheduled<Void>?
     private var hasTimedOut = false
@@ -63,7 +64,8 @@ final class Watcher: @unchecked Sendable {
 
     /// - Throws: ThrottlingException if the node has no room for another watcher.
     func run(for wait: TimeAmount) throws(APIError) -> Reply<VisibleChanges> {
-        let poll = try LongPoll(call, byteCount: watched.byteCount, interrupt: { self.interrupt() }, evict: { self.displace() })
+        let poll = try LongPoll(
+            call, byteCount: watched.byteCount, interrupt: { self.interrupt() }, evict: { self.displace() })
         let subscription = feed.subscribe(to: watched.filter, appliedIndex: applier.appliedIndex)
         let promise = call.eventLoop.makePromise(of: VisibleChanges.self)
         active = (promise, poll, subscription)
@@ -103,7 +105,10 @@ final class Watcher: @unchecked Sendable {
         let end = applier.visibleIndex
         let limit = limit
         @Sendable func search(effortMax: Int) -> Result<VisibleChanges?, APIError> {
-            Result { () throws(APIError) in try VisibleChanges.search(watched, after: position, through: end, limit: limit, effortMax: effortMax, call) }
+            Result { () throws(APIError) in
+                try VisibleChanges.search(
+                    watched, after: position, through: end, limit: limit, effortMax: effortMax, call)
+            }
         }
         let found = hadHiddenChange ? .success(nil) : search(effortMax: Self.effortMax)
         guard case .success(nil) = found else { return handleSearchResult(found, through: end, afterWakeUp) }
@@ -124,14 +129,17 @@ final class Watcher: @unchecked Sendable {
         }
     }
 
-    private func handleSearchResult(_ found: Result<VisibleChanges?, APIError>, through end: UInt64, _ afterWakeUp: Bool) {
+    private func handleSearchResult(
+        _ found: Result<VisibleChanges?, APIError>, through end: UInt64, _ afterWakeUp: Bool
+    ) {
         do throws(APIError) {
             guard let changes = try found.get() else { throw .internalFailure }
             guard changes.count == 0, !changes.mustReadAgain else { return try answer(changes) }
             position = changes.position
             if position < end {
                 limit = Self.searchLimits.later
-                return .now() < deadline + Self.gracePeriod ? onEventLoop { $0.searchForChanges(afterWakeUp: afterWakeUp) } : answerWithoutChanges()
+                return .now() < deadline + Self.gracePeriod
+                    ? onEventLoop { $0.searchForChanges(afterWakeUp: afterWakeUp) } : answerWithoutChanges()
             }
             if hasTimedOut, position >= acknowledged { return answerWithoutChanges() }
             guard afterWakeUp else { return wait() }
@@ -145,7 +153,11 @@ final class Watcher: @unchecked Sendable {
     private func wait() {
         delayTimer = nil
         guard let active else { return }
-        if let notification = feed.wait(active.subscription, after: position, { notification in self.wakeUp(notification) }) { return wakeUp(notification) }
+        if let notification = feed.wait(
+            active.subscription, after: position, { notification in self.wakeUp(notification) })
+        {
+            return wakeUp(notification)
+        }
         if hasTimedOut { handleTimeout() }
     }
 
@@ -185,7 +197,11 @@ final class Watcher: @unchecked Sendable {
         case nil, .now?: end(.success(changes))
         case .later(let confirmed)?:
             confirmed.whenComplete { result in
-                if case .failure(let error) = result { self.refuse(APIError(error)) } else { self.end(.success(changes)) }
+                if case .failure(let error) = result {
+                    self.refuse(APIError(error))
+                } else {
+                    self.end(.success(changes))
+                }
             }
         }
     }
@@ -196,7 +212,9 @@ final class Watcher: @unchecked Sendable {
         if hasTimedOut || error.code.wire.status >= 500 { answerWithoutChanges() }
     }
 
-    private func answerWithoutChanges() { end(deferredError.map { .failure($0) } ?? .success(VisibleChanges(position: position))) }
+    private func answerWithoutChanges() {
+        end(deferredError.map { .failure($0) } ?? .success(VisibleChanges(position: position)))
+    }
 
     private func end(_ result: Result<VisibleChanges, any Error>) {
         guard let (promise, poll, subscription) = active.take() else { return }

@@ -20,14 +20,17 @@ final class WatcherRegistry: Component {
     /// Tracks running searches. A search may outlast its call, and must finish before the state is closed.
     private let searches = DispatchGroup()
 
-    init(feed: ChangeFeed, log: any ReplicatedLog) { 
-    self.feed = feed
-    self.log = log }
+    init(feed: ChangeFeed, log: any ReplicatedLog) {
+        self.feed = feed
+        self.log = log
+    }
 
     var count: Int { waiting.withLock(\.count) }
     var wakeUpCount: Int { wakeUps.load(ordering: .relaxed) }
 
-    func add(_ watcher: Watcher, expiring expiry: NIODeadline) { waiting.withLock { $0[ObjectIdentifier(watcher)] = (watcher, expiry) } }
+    func add(_ watcher: Watcher, expiring expiry: NIODeadline) {
+        waiting.withLock { $0[ObjectIdentifier(watcher)] = (watcher, expiry) }
+    }
     func remove(_ watcher: Watcher) { waiting.withLock { $0[ObjectIdentifier(watcher)] = nil } }
     func countWakeUp() { wakeUps.add(1, ordering: .relaxed) }
 
@@ -38,7 +41,9 @@ final class WatcherRegistry: Component {
         return job()
     }
 
-    func finishSearches() async { await withCheckedContinuation { continuation in searches.notify(queue: .global()) { continuation.resume() } } }
+    func finishSearches() async {
+        await withCheckedContinuation { continuation in searches.notify(queue: .global()) { continuation.resume() } }
+    }
 
     /// Expires long waits and checks that the node is still in contact. A partitioned node sees no changes; one read
     /// barrier for all watchers detects that, and interrupts them so that clients move to another node.
@@ -46,7 +51,9 @@ final class WatcherRegistry: Component {
         feed.tick()
         guard count > 0 else { return }
         let soon = NIODeadline.now() + .seconds(1)
-        for watcher in waiting.withLock({ $0.values.compactMap { $0.expiry < soon ? $0.watcher : nil } }) { watcher.expire() }
+        for watcher in waiting.withLock({ $0.values.compactMap { $0.expiry < soon ? $0.watcher : nil } }) {
+            watcher.expire()
+        }
         let seconds = barrierWaitSeconds.add(1, ordering: .relaxed).oldValue
         if seconds >= Self.barrierWaitSecondsMax { interruptAll() }
         guard seconds == 0 else { return }
@@ -56,5 +63,7 @@ final class WatcherRegistry: Component {
         }
     }
 
-    private func interruptAll() { for watcher in waiting.withLock({ $0.values.map(\.watcher) }) { watcher.interrupt() } }
+    private func interruptAll() {
+        for watcher in waiting.withLock({ $0.values.map(\.watcher) }) { watcher.interrupt() }
+    }
 }

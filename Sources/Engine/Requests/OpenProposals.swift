@@ -50,7 +50,9 @@ package struct OpenProposals<Client> {
     @inlinable
     package func command(of id: ProposalID) -> Command? { proposals[id]?.command }
 
-    package func contains(where predicate: (Command) -> Bool) -> Bool { proposals.values.contains { predicate($0.command) } }
+    package func contains(where predicate: (Command) -> Bool) -> Bool {
+        proposals.values.contains { predicate($0.command) }
+    }
 
     /// Marks the proposal, so that its client is never told that it was not applied.
     @inlinable
@@ -71,14 +73,18 @@ package struct OpenProposals<Client> {
     /// - Parameter refusal: The failure to report if it is certain that no attempt is in the log.
     /// - Parameter isInFlight: Whether the latest attempt has no result yet. That result will not be awaited.
     @inlinable
-    package mutating func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool) -> (client: Client, failure: ProposalFailure)? {
+    package mutating func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool) -> (
+        client: Client, failure: ProposalFailure
+    )? {
         guard let proposal = take(id) else { return nil }
         return (proposal.client, proposal.mayBeInLog || isInFlight ? .outcomeUnknown : refusal)
     }
 
     /// Gives up on all proposals, in no particular order.
     @inlinable
-    package mutating func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) -> [(client: Client, failure: ProposalFailure)] {
+    package mutating func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) -> [(
+        client: Client, failure: ProposalFailure
+    )] {
         // Iterates over a copy of the IDs, so removing proposals meanwhile is safe.
         proposals.keys.compactMap { giveUp($0, refusal, isInFlight: inFlight.contains($0)) }
     }

@@ -22,9 +22,10 @@ package struct PendingReads<Client> {
         @usableFromInline let request: ReadRequest
 
         @usableFromInline
-        init(_ request: ReadRequest, at index: LogIndex) { 
-        self.request = request
-        self.index = index }
+        init(_ request: ReadRequest, at index: LogIndex) {
+            self.request = request
+            self.index = index
+        }
     }
 
     @usableFromInline var requested: [Ticket: ReadRequest] = [:]
@@ -43,7 +44,9 @@ package struct PendingReads<Client> {
     /// Whether any confirmed reads are still waiting for their index to be applied.
     package var areWaitingForState: Bool { !ready.isEmpty }
 
-    package var count: Int { requested.values.reduce(parked.count) { $0 + $1.reads.count } + ready.reduce(0) { $0 + $1.request.reads.count } }
+    package var count: Int {
+        requested.values.reduce(parked.count) { $0 + $1.reads.count } + ready.reduce(0) { $0 + $1.request.reads.count }
+    }
 
     @inlinable
     package mutating func add(_ reads: [ClientRead<Client>], under ticket: Ticket, at now: Instant) {
@@ -59,7 +62,8 @@ package struct PendingReads<Client> {
         case .failed(let tickets, _):
             for ticket in tickets {
                 if flaw.isPlanted(.failedReadServed) { confirm(ticket, at: .zero) }
-                guard let failedRequest = requested.removeValue(forKey: ticket), !flaw.isPlanted(.parkedReadForgotten) else { continue }
+                guard let failedRequest = requested.removeValue(forKey: ticket), !flaw.isPlanted(.parkedReadForgotten)
+                else { continue }
                 parked += failedRequest.reads
             }
         }
@@ -73,7 +77,9 @@ package struct PendingReads<Client> {
     }
 
     @inlinable
-    mutating func advanceFreshness(_ requestTime: Instant) { newestServedRequestTime = max(newestServedRequestTime ?? .zero, requestTime) }
+    mutating func advanceFreshness(_ requestTime: Instant) {
+        newestServedRequestTime = max(newestServedRequestTime ?? .zero, requestTime)
+    }
 
     /// Removes and returns the reads whose read index has been applied.
     @inlinable
@@ -112,7 +118,8 @@ package struct PendingReads<Client> {
             return true
         }
         // Reads under one ticket arrived at about the same time, so they expire together.
-        for position in ready.indices.reversed() where ready[position].request.reads.allSatisfy({ $0.deadline <= now }) {
+        for position in ready.indices.reversed() where ready[position].request.reads.allSatisfy({ $0.deadline <= now })
+        {
             overdue += ready.remove(at: position).request.reads
         }
         return overdue

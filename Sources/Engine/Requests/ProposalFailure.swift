@@ -10,9 +10,11 @@ package enum ProposalFailure: Error, Hashable, Sendable, CustomStringConvertible
     case unavailable
     /// Refused before it entered the log: a node of the cluster may run a release that does not know the command.
     case needsUpgrade
-    /// Refused before it entered the log: no majority of the nodes agrees with this node's clock. Retry on another node.
+    /// Refused before it entered the log: no majority of the nodes agrees with this node's clock. Retry on another
+    /// node.
     case clocksDiffer
-    /// Refused before it entered the log: this node's state is damaged, or differs from the majority's. Retry on another node.
+    /// Refused before it entered the log: this node's state is damaged, or differs from the majority's. Retry on
+    /// another node.
     case stateUntrusted
     /// The mutation may or may not be applied: it timed out, or the node stopped, while it was in flight.
     case outcomeUnknown
@@ -25,8 +27,10 @@ package enum ProposalFailure: Error, Hashable, Sendable, CustomStringConvertible
         case .unavailable: "the cluster has no leader that this node can reach; retry later"
         case .needsUpgrade:
             "not every node of the cluster runs a release that can do this, or the upgrade is held; conclave cluster upgrade says what is missing"
-        case .clocksDiffer: "this node's clock is more than five minutes from those of other nodes; set the clocks, or retry on another node"
-        case .stateUntrusted: "the state of this node is damaged or differs from the majority's; use another node, and see 'conclave status'"
+        case .clocksDiffer:
+            "this node's clock is more than five minutes from those of other nodes; set the clocks, or retry on another node"
+        case .stateUntrusted:
+            "the state of this node is damaged or differs from the majority's; use another node, and see 'conclave status'"
         case .outcomeUnknown: "it is not known whether the change was made; check before you retry"
         }
     }

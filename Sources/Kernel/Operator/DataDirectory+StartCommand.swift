@@ -11,17 +11,24 @@ extension DataDirectory {
     /// - Parameter api: The address that clients connect to.
     /// - Parameter peers: The address that other nodes connect to.
     package func startCommand(sealKeyFile key: String, api: NodeAddress, peers: NodeAddress) -> String {
-        "conclave serve --data-dir \(path.shellQuoted)" + (key == sealKeyFile ? "" : " --seal-key-file \(key.shellQuoted)")
-            + Self.addressFlags("listen", "api-advertise", api) + Self.addressFlags("peer-listen", "peer-advertise", peers)
+        "conclave serve --data-dir \(path.shellQuoted)"
+            + (key == sealKeyFile ? "" : " --seal-key-file \(key.shellQuoted)")
+            + Self.addressFlags("listen", "api-advertise", api)
+            + Self.addressFlags("peer-listen", "peer-advertise", peers)
     }
 
     /// A host name may resolve to a loopback address on the host itself (Debian's /etc/hosts maps it to 127.0.1.1). For
     /// a DNS name, the node therefore listens on all interfaces and advertises the name.
     private static func addressFlags(_ listen: String, _ advertise: String, _ address: NodeAddress) -> String {
-        guard case .dns = SubjectAlternativeName(host: address.host), address.host != "localhost" else { return " --\(listen) \(address)" }
+        guard case .dns = SubjectAlternativeName(host: address.host), address.host != "localhost" else {
+            return " --\(listen) \(address)"
+        }
         return " --\(listen) 0.0.0.0:\(address.port) --\(advertise) \(address)"
     }
 
     /// The start command for an existing node, as far as it can be derived from the directory.
-    var startHint: String { "conclave serve --data-dir \(path.shellQuoted)" + (access(sealKeyFile, F_OK) == 0 ? "" : " --seal-key-file FILE") }
+    var startHint: String {
+        "conclave serve --data-dir \(path.shellQuoted)"
+            + (access(sealKeyFile, F_OK) == 0 ? "" : " --seal-key-file FILE")
+    }
 }

@@ -25,11 +25,15 @@ package struct DataDirectory: Sendable {
     }
 
     /// Resolves the seal key file from the flag, the environment or the default; compare ``init(flag:)``.
-    package func sealKeyFile(flag: String?) throws(CommandFailure) -> String { try Self.givenSealKeyFile(flag: flag) ?? defaultSealKeyFile }
+    package func sealKeyFile(flag: String?) throws(CommandFailure) -> String {
+        try Self.givenSealKeyFile(flag: flag) ?? defaultSealKeyFile
+    }
 
     /// Returns the seal key file that the operator named by flag or environment variable, if any.
     package static func givenSealKeyFile(flag: String?) throws(CommandFailure) -> String? {
-        guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "seal-key-file")) else { return nil }
+        guard let path = flag ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "seal-key-file")) else {
+            return nil
+        }
         return try RawSetting(text: path, origin: "--seal-key-file").parse(SettingParser.path)
     }
 
@@ -40,7 +44,8 @@ package struct DataDirectory: Sendable {
     /// The seal key file to use if none is named: the one in this directory or, if that is missing, the systemd
     /// credential.
     package var defaultSealKeyFile: String {
-        guard access(sealKeyFile, F_OK) != 0, let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY") else { return sealKeyFile }
+        guard access(sealKeyFile, F_OK) != 0, let credentials = EnvironmentVariables.text("CREDENTIALS_DIRECTORY")
+        else { return sealKeyFile }
         let credential = credentials + "/seal.key"
         return access(credential, F_OK) == 0 ? credential : sealKeyFile
     }
@@ -98,11 +103,14 @@ package struct DataDirectory: Sendable {
 
     /// - Throws: ``CommandFailure`` if the directory has a node, or the remains of an interrupted initialization.
     package func checkHasNoNode() throws(CommandFailure) {
-        guard !hasNode else { throw CommandFailure(description: "'\(path)' already holds a node; start it with: \(startHint)") }
+        guard !hasNode else {
+            throw CommandFailure(description: "'\(path)' already holds a node; start it with: \(startHint)")
+        }
         // Initialization writes the keyring last, so state without a keyring may be left from an interrupted run.
         guard Self.entryNames(in: stateDirectory).isEmpty else {
             throw CommandFailure(
-                description: "'\(path)' holds the state of a node, but not its keyring. If 'conclave operator init' was cut short here, empty the "
+                description:
+                    "'\(path)' holds the state of a node, but not its keyring. If 'conclave operator init' was cut short here, empty the "
                     + "directory and try again. If a node has run here, put its file 'keyring' back.")
         }
     }
@@ -110,7 +118,9 @@ package struct DataDirectory: Sendable {
     /// The names of the directory's entries; empty if the directory does not exist.
     var entryNames: Set<String> { Self.entryNames(in: path) }
 
-    private static func entryNames(in path: String) -> Set<String> { Set((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []) }
+    private static func entryNames(in path: String) -> Set<String> {
+        Set((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [])
+    }
 
     /// Returns the entries other than `lost+found` and the seal key, which the operator may have put there beforehand.
     package func entryNames(besides sealKeyFile: String) -> Set<String> {
@@ -120,7 +130,8 @@ package struct DataDirectory: Sendable {
     package static func isSameFile(_ one: String, _ other: String) -> Bool {
         var first = stat()
         var second = stat()
-        return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev && first.st_ino == second.st_ino
+        return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
+            && first.st_ino == second.st_ino
     }
 
     /// Locks an existing node's directory until the process exits.
@@ -155,7 +166,9 @@ package struct DataDirectory: Sendable {
         guard status.st_uid == geteuid() else { throw wrongOwnerError }
     }
 
-    private var wrongOwnerError: CommandFailure { CommandFailure(description: "'\(path)' belongs to another user; run conclave as its owner") }
+    private var wrongOwnerError: CommandFailure {
+        CommandFailure(description: "'\(path)' belongs to another user; run conclave as its owner")
+    }
 
     /// Locks a directory that may have no node yet.
     ///
@@ -171,7 +184,8 @@ package struct DataDirectory: Sendable {
         let name = text.hasSuffix("\n") ? String(text.dropLast()) : text
         guard name.isVisibleASCII else {
             throw CommandFailure(
-                description: "'\(regionFile)' holds no region: a power cut may have emptied it; write the name of this cluster's region into it, "
+                description:
+                    "'\(regionFile)' holds no region: a power cut may have emptied it; write the name of this cluster's region into it, "
                     + "for example: echo us-east-1 > '\(regionFile)'")
         }
         return name
@@ -180,7 +194,9 @@ package struct DataDirectory: Sendable {
     /// Rewrites the CA certificate file, which clients read, if it is missing or incomplete. Releases that did not sync
     /// the file could lose its content in a power cut.
     package func repairAuthorityCertificate(_ authorityPEM: String) throws(CommandFailure) {
-        if let text = try? TextFile.read(authorityCertificateFile), text.contains("-----END CERTIFICATE-----") { return }
+        if let text = try? TextFile.read(authorityCertificateFile), text.contains("-----END CERTIFICATE-----") {
+            return
+        }
         try TextFile.write(authorityPEM, to: authorityCertificateFile)
     }
 
@@ -208,19 +224,26 @@ package struct DataDirectory: Sendable {
     /// The directory's mode; nil unless the path is a directory that the current user owns.
     private var modeIfOwned: mode_t? {
         var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR && status.st_uid == geteuid() ? status.st_mode : nil
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR && status.st_uid == geteuid()
+            ? status.st_mode : nil
     }
 
     /// Throws if the directory does not exist, or if other users can access it.
     func checkAccess() throws(CommandFailure) {
         var status = stat()
-        guard stat(path, &status) == 0 else { throw CommandFailure(description: "cannot inspect '\(path)': \(String(cString: strerror(errno)))") }
-        guard status.st_mode & S_IFMT == S_IFDIR else { throw CommandFailure(description: "'\(path)' is not a directory") }
+        guard stat(path, &status) == 0 else {
+            throw CommandFailure(description: "cannot inspect '\(path)': \(String(cString: strerror(errno)))")
+        }
+        guard status.st_mode & S_IFMT == S_IFDIR else {
+            throw CommandFailure(description: "'\(path)' is not a directory")
+        }
         switch FileAccess(status).violation(for: .current) {
         case .ownedByOtherUser: throw wrongOwnerError
         case .worldAccessible, .accessibleToOtherGroup:
             // The root directory of a mounted volume often belongs to root, so no other user can change its mode.
-            let remedy = status.st_uid == geteuid() ? "run: chmod 700 '\(path)'" : "name a directory inside of it, like '\(path)/conclave'"
+            let remedy =
+                status.st_uid == geteuid()
+                ? "run: chmod 700 '\(path)'" : "name a directory inside of it, like '\(path)/conclave'"
             throw CommandFailure(description: "'\(path)' is open to others; \(remedy)")
         case nil: break
         }

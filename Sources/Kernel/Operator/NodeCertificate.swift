@@ -14,10 +14,13 @@ package struct NodeCertificate {
     package static let renewalSeconds = ClusterAuthority.apiValiditySeconds / 3 * 2
 
     /// Issues a new server certificate from the cluster's CA.
-    package static func issue(names: [String], record: ClusterRecord, store: StateStore, now: Int64) throws -> Credential {
+    package static func issue(names: [String], record: ClusterRecord, store: StateStore, now: Int64) throws
+        -> Credential
+    {
         // An address with a zone, like fe80::1%eth0, is a valid listen address but cannot appear in a certificate, so
         // it is skipped.
-        try ClusterAuthority(record, keyring: store.keyring).apiCredential(names: names.compactMap { SubjectAlternativeName(host: $0) }, now: now)
+        try ClusterAuthority(record, keyring: store.keyring).apiCredential(
+            names: names.compactMap { SubjectAlternativeName(host: $0) }, now: now)
     }
 
     /// Loads the operator's own certificate and tests it with an in-memory handshake.
@@ -81,15 +84,19 @@ package final class ServedCertificate: Sendable {
 /// The file that lists the names and addresses for a node's API certificate, one per line.
 package enum CertificateNames {
     package static func write(_ names: [String], to directory: DataDirectory) throws(CommandFailure) {
-        try TextFile.write((["localhost", "127.0.0.1", "::1"] + names).joined(separator: "\n") + "\n", to: directory.certificateNamesFile)
+        try TextFile.write(
+            (["localhost", "127.0.0.1", "::1"] + names).joined(separator: "\n") + "\n",
+            to: directory.certificateNamesFile)
     }
 
     /// Returns the stored names followed by `more`, without duplicates.
     package static func read(_ directory: DataDirectory, more: [String]) throws(CommandFailure) -> [String] {
-        let stored = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(String.init)
+        let stored = try TextFile.read(directory.certificateNamesFile).split(whereSeparator: \.isNewline).map(
+            String.init)
         guard stored.contains(where: \.isVisibleASCII) else {
             throw CommandFailure(
-                description: "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
+                description:
+                    "'\(directory.certificateNamesFile)' holds no names: a power cut may have emptied it; write the names and addresses "
                     + "by which clients call this node into it, one a line, for example: "
                     + "printf 'localhost\\n127.0.0.1\\n' > '\(directory.certificateNamesFile)'")
         }

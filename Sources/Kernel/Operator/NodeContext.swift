@@ -23,7 +23,8 @@ package final class NodeContext: Sendable {
 
     /// - Parameter prepared: See ``prepared(_:)``.
     package init(
-        member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters, flags: [StatusFlag],
+        member: ClusterMember, store: StateStore, directory: DataDirectory, trail: Trail?, counters: RequestCounters,
+        flags: [StatusFlag],
         findings: FindingRegistry, prepared: [any Sendable], logger: Logger
     ) {
         self.member = member
@@ -55,5 +56,7 @@ package final class NodeContext: Sendable {
 }
 
 extension CommandFailure {
-    package static var notServingYet: Self { Self(description: "the node does not serve clients yet; try again in a moment") }
+    package static var notServingYet: Self {
+        Self(description: "the node does not serve clients yet; try again in a moment")
+    }
 }

@@ -20,14 +20,17 @@ package struct NodeData {
 
     package init(directory: DataDirectory, store: StateStore, node: NodeID, reserveFreeByteCount: Int) throws {
         self.store = store
-        settings = try directory.nodeSettings(keyring: store.keyring, node: node, reserveFreeByteCount: reserveFreeByteCount)
+        settings = try directory.nodeSettings(
+            keyring: store.keyring, node: node, reserveFreeByteCount: reserveFreeByteCount)
     }
 }
 
 extension DataDirectory {
     /// Builds the node's settings. This increments the incarnation counter on disk.
     package func nodeSettings(keyring: Keyring, node: NodeID, reserveFreeByteCount: Int = 0) throws -> NodeSettings {
-        guard let tag = UInt64(keyring.clusterID.prefix(16), radix: 16) else { preconditionFailure("a cluster id is 32 hexadecimal digits") }
+        guard let tag = UInt64(keyring.clusterID.prefix(16), radix: 16) else {
+            preconditionFailure("a cluster id is 32 hexadecimal digits")
+        }
         var settings = NodeSettings(
             logDirectory: logDirectory, snapshotDirectory: snapshotDirectory, clusterTag: tag, id: node,
             incarnation: try IncarnationCounter.next(path: incarnationFile),
@@ -41,14 +44,18 @@ extension DataDirectory {
     ///
     /// - Parameter path: A directory to use instead of ``stateDirectory``.
     /// - Throws: ``StateDamage``, or any error of `StateStore.init`.
-    package func openStore(keyring: Keyring, region: String, schema: Schema, at path: String? = nil) throws -> StateStore {
+    package func openStore(keyring: Keyring, region: String, schema: Schema, at path: String? = nil) throws
+        -> StateStore
+    {
         var configuration = Environment.Configuration(path: path ?? stateDirectory)
         // The log has every entry, so it is safe to lose the last commit if the machine crashes; see `Applier`.
         configuration.durability = .noMetaSync
         Compaction.removeLeftovers(in: configuration.path)
         try StateStore.verifyFile(in: configuration.path, schema: schema)
         return try StateDamage.translating {
-            try StateStore(environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region), schema: schema)
+            try StateStore(
+                environment: try Environment(configuration), keyring: keyring, scope: ARNScope(region: region),
+                schema: schema)
         }
     }
 }

@@ -10,6 +10,8 @@ extension Trail {
     /// Appends an audit record, with the current time, for something that the node does on its own.
     @discardableResult
     package func recordEvent(_ fields: AuditFields) -> EventLoopFuture<Bool> {
-        append(AuditRecord(fields, at: WallClock.now.millisecondsSince1970), on: MultiThreadedEventLoopGroup.singleton.any())
+        append(
+            AuditRecord(fields, at: WallClock.now.millisecondsSince1970),
+            on: MultiThreadedEventLoopGroup.singleton.any())
     }
 }

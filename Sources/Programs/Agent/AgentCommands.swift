@@ -9,7 +9,8 @@ internal import TLS
 /// needs no access key.
 package struct AgentCommands: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "agent", abstract: "Give an application on this machine credentials, and keep secrets in files for it.",
+        commandName: "agent",
+        abstract: "Give an application on this machine credentials, and keep secrets in files for it.",
         discussion: """
             Every setting is a flag, an environment variable and a key of the YAML file given by --config; the flag wins over the variable, the \
             variable over the file. Settings that AWS's tools also have use their variables: --role-arn is AWS_ROLE_ARN. The others begin with \
@@ -25,29 +26,46 @@ package struct AgentCommands: AsyncParsableCommand {
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "run",
-            abstract: "Run until SIGTERM or SIGINT. SIGHUP reads the configuration file and the templates again, and renews everything at once.",
+            abstract:
+                "Run until SIGTERM or SIGINT. SIGHUP reads the configuration file and the templates again, and renews everything at once.",
             discussion: "Example:\n  conclave agent run --secret shop/db=/run/shop/db.json --listen none")
         @OptionGroup var identity: IdentityOptions
 
-        @Option(help: "Loopback address and port of the credentials endpoint, or 'none'; port 0 lets the system choose. (default: 127.0.0.1:8445)")
+        @Option(
+            help:
+                "Loopback address and port of the credentials endpoint, or 'none'; port 0 lets the system choose. (default: 127.0.0.1:8445)"
+        )
         var listen: String?
 
-        @Option(help: "Where to put the endpoint's authorization token. (default: conclave-agent.token in RUNTIME_DIRECTORY or XDG_RUNTIME_DIR)")
+        @Option(
+            help:
+                "Where to put the endpoint's authorization token. (default: conclave-agent.token in RUNTIME_DIRECTORY or XDG_RUNTIME_DIR)"
+        )
         var tokenFile: String?
 
         @Option(help: "USER or USER:GROUP who may read the token file. (default: the agent's user)")
         var tokenOwner: String?
 
-        @Option(help: "A secret to keep in a file: NAME=PATH, NAME#member=PATH for a member of its JSON, or ssm:NAME=PATH. Can be repeated.")
+        @Option(
+            help:
+                "A secret to keep in a file: NAME=PATH, NAME#member=PATH for a member of its JSON, or ssm:NAME=PATH. Can be repeated."
+        )
         var secret: [String] = []
 
-        @Option(help: "A template whose result to keep in a file: TEMPLATE=PATH; see 'conclave help render'. Can be repeated.")
+        @Option(
+            help:
+                "A template whose result to keep in a file: TEMPLATE=PATH; see 'conclave help render'. Can be repeated."
+        )
         var template: [String] = []
 
-        @Flag(help: "Write the files and exit, without serving credentials. Writes none and exits with 1 if a secret is missing or refused.")
+        @Flag(
+            help:
+                "Write the files and exit, without serving credentials. Writes none and exits with 1 if a secret is missing or refused."
+        )
         var once = false
 
-        @Option(help: "Seconds between two polls of the secrets. (default: 60, or 900 while the cluster pushes changes)")
+        @Option(
+            help: "Seconds between two polls of the secrets. (default: 60, or 900 while the cluster pushes changes)")
         var refreshSeconds: String?
 
         @Option(help: "File with the id of a process that is signalled after a change of a file.")
@@ -63,15 +81,21 @@ package struct AgentCommands: AsyncParsableCommand {
         var logLevel: String?
 
         func validate() throws {
-            if once, listen ?? "none" != "none" { throw ValidationError("--once serves no credentials; remove --listen.") }
+            if once, listen ?? "none" != "none" {
+                throw ValidationError("--once serves no credentials; remove --listen.")
+            }
         }
 
         func run() async throws {
             let source = try identity.source(extraFlags: [
-                "listen": once ? "none" : listen, "token-file": tokenFile, "token-owner": tokenOwner, "refresh-seconds": refreshSeconds,
-                "reload-pid-file": reloadPidFile, "reload-signal": reloadSignal, "reload-command": reloadCommand, "log-level": logLevel,
+                "listen": once ? "none" : listen, "token-file": tokenFile, "token-owner": tokenOwner,
+                "refresh-seconds": refreshSeconds,
+                "reload-pid-file": reloadPidFile, "reload-signal": reloadSignal, "reload-command": reloadCommand,
+                "log-level": logLevel,
             ])
-            if once, secret.isEmpty, template.isEmpty, source.file.map({ $0.secrets.isEmpty && $0.templates.isEmpty }) ?? true {
+            if once, secret.isEmpty, template.isEmpty,
+                source.file.map({ $0.secrets.isEmpty && $0.templates.isEmpty }) ?? true
+            {
                 throw source.missing("file to write", advice: "give --secret or --template")
             }
             let configuration = try AgentConfiguration(source, files: FileFlags(secrets: secret, templates: template))
@@ -81,7 +105,8 @@ package struct AgentCommands: AsyncParsableCommand {
 
     struct Credentials: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "credentials", abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
+            commandName: "credentials",
+            abstract: "Print credentials once, as 'credential_process' of AWS's configuration file wants them.",
             discussion: "Example:\n  conclave agent credentials --config /etc/conclave/agent.yaml")
         /// Kept low, since a client is waiting for the credentials.
         private static let attemptsMax = 3
@@ -112,7 +137,8 @@ package struct AgentCommands: AsyncParsableCommand {
     struct Ready: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "ready",
-            abstract: "Exit with status 0 if the agent has written these files, else with 1: a startup probe for an image without a shell.",
+            abstract:
+                "Exit with status 0 if the agent has written these files, else with 1: a startup probe for an image without a shell.",
             discussion: "Example:\n  conclave agent ready /run/shop/db.json")
 
         @Argument(help: "The files of secrets, or the token file.")
@@ -121,7 +147,9 @@ package struct AgentCommands: AsyncParsableCommand {
         func run() throws {
             for path in files {
                 var status = stat()
-                guard stat(path, &status) == 0 else { throw ClientFailure("'\(path)' is not ready: \(String(cString: strerror(errno)))") }
+                guard stat(path, &status) == 0 else {
+                    throw ClientFailure("'\(path)' is not ready: \(String(cString: strerror(errno)))")
+                }
                 guard status.st_mode & S_IFMT == S_IFREG, status.st_size > 0 else {
                     throw ClientFailure("'\(path)' is not ready: it is empty, or no regular file")
                 }

@@ -28,13 +28,19 @@ struct AgentConfiguration: Sendable {
     func reread(logger: Logger) throws -> AgentConfiguration {
         let path = (file?.path).flatMap { Self.canBeReadAgain($0) ? $0 : nil }
         guard path != nil || agentSettings.files.contains(where: { $0.templatePath != nil }) else { return self }
-        let source = ClientSettingsSource(flags: flags, variable: EnvironmentVariables.text, file: try path.map { try AgentConfigFile(path: $0) } ?? file)
+        let source = ClientSettingsSource(
+            flags: flags, variable: EnvironmentVariables.text,
+            file: try path.map { try AgentConfigFile(path: $0) } ?? file)
         var next = try AgentConfiguration(source, files: fileFlags)
-        let needsRestart = next.agentSettings.listener != agentSettings.listener || next.agentSettings.logLevel != agentSettings.logLevel
+        let needsRestart =
+            next.agentSettings.listener != agentSettings.listener
+            || next.agentSettings.logLevel != agentSettings.logLevel
         next.agentSettings.listener = agentSettings.listener
         next.agentSettings.logLevel = agentSettings.logLevel
         try next.check(logger: logger)
-        if needsRestart { logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start") }
+        if needsRestart {
+            logger.warning("a change of listen, token-file, token-owner or log-level takes effect at the next start")
+        }
         logger.notice("read the configuration again", metadata: path.map { ["file": "\($0)"] })
         return next
     }
@@ -53,7 +59,9 @@ struct AgentConfiguration: Sendable {
             do throws(ClientFailure) { _ = try file.locate() } catch { if !error.isRetryable { throw error } }
             try conflicts.check(file)
         }
-        if let file, file.isEmpty { logger.warning("the configuration file has no settings", metadata: ["file": "\(file.path)"]) }
+        if let file, file.isEmpty {
+            logger.warning("the configuration file has no settings", metadata: ["file": "\(file.path)"])
+        }
     }
 
     /// Inspects the file system on every access.

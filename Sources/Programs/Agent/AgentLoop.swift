@@ -61,7 +61,9 @@ struct AgentLoop: Sendable {
             }
             if files.needsReload, reloadSchedule.due <= .now { await reloadApplication(application) }
             var next = min(renewalSchedule.due, .now + Self.sleepMax)
-            if !managedFiles.isEmpty, served.current != nil { next = min(next, failedFiles.isEmpty ? checkSchedule.due : min(checkSchedule.due, retrySchedule.due)) }
+            if !managedFiles.isEmpty, served.current != nil {
+                next = min(next, failedFiles.isEmpty ? checkSchedule.due : min(checkSchedule.due, retrySchedule.due))
+            }
             if files.needsReload { next = min(next, reloadSchedule.due) }
             await inbox.wait(until: next)
         }
@@ -78,7 +80,8 @@ struct AgentLoop: Sendable {
         // If the agent polls by itself, the watcher does not need to.
         let pollInterval = agentSettings.refreshSeconds == nil ? refreshInterval : .seconds(86_400)
         let watcher = SecretWatcher(
-            WatchTargets(references), settings: configuration.settings, nodes: nodes, pollInterval: pollInterval, logger: logger,
+            WatchTargets(references), settings: configuration.settings, nodes: nodes, pollInterval: pollInterval,
+            logger: logger,
             credentials: { [served] in served.current })
         return Task { await inbox.fill(from: watcher) }
     }
@@ -91,7 +94,9 @@ struct AgentLoop: Sendable {
             let isNew = credentials.expiry != nil || credentials.accessKeyID != served.current?.accessKeyID
             served.replace(with: credentials)
             renewalSchedule.recordSuccess(
-                at: .now, pause: RetrySchedule.renewalPause(lifetime: credentials.expiry.map { $0 - WallClock.seconds }), jitter: .random(in: 0...1))
+                at: .now,
+                pause: RetrySchedule.renewalPause(lifetime: credentials.expiry.map { $0 - WallClock.seconds }),
+                jitter: .random(in: 0...1))
             if isNew { logger.notice("have new credentials", metadata: credentials.logMetadata) }
         } catch {
             renewalSchedule.recordFailure(at: .now, jitter: .random(in: 0...1))
@@ -121,7 +126,8 @@ struct AgentLoop: Sendable {
     /// Reads all secrets before writing the first file, so that values that change together cause one reload.
     private mutating func refresh(_ due: [ManagedFile], as credentials: AccessCredentials) async {
         guard !due.isEmpty else { return }
-        var client = FailoverClient(nodes: nodes, settings: configuration.settings, credentials: credentials, logger: logger)
+        var client = FailoverClient(
+            nodes: nodes, settings: configuration.settings, credentials: credentials, logger: logger)
         let dueFiles = Set(due.map(\.file))
         failedFiles.subtract(dueFiles)
         do throws(ClientFailure) {
@@ -148,13 +154,16 @@ struct AgentLoop: Sendable {
             do throws(ClientFailure) {
                 let content = try managed.content(from: readings)
                 guard incomplete.isDisjoint(with: managed.memberVersions(in: readings)) else {
-                    throw ClientFailure("another file with a member of the same secret cannot be filled, and the members must stay of one version")
+                    throw ClientFailure(
+                        "another file with a member of the same secret cannot be filled, and the members must stay of one version"
+                    )
                 }
                 let location = try managed.file.locate()
                 // A directory may have appeared, or a link may have changed, since the conflicts were computed.
                 if !conflicts.covers(managed.file, at: location) { conflicts = configuration.conflicts }
                 try conflicts.check(managed.file)
-                let isWritten = try files.update(content, in: managed.file, at: location, reload: application, logger: logger)
+                let isWritten = try files.update(
+                    content, in: managed.file, at: location, reload: application, logger: logger)
                 contents[managed.file] = content
                 guard isWritten else { continue }
                 managed.logWrite(from: readings, to: logger)
@@ -170,9 +179,12 @@ struct AgentLoop: Sendable {
     /// Returns the secret versions that cannot be written completely: a file with one of their members fails, or is
     /// held back by a file that fails.
     private static func incompleteVersions(for due: [ManagedFile], in readings: FetchedVersions) -> Set<[String]> {
-        var incomplete = Set(due.filter { (try? $0.content(from: readings)) == nil }.flatMap { $0.memberVersions(in: readings) })
+        var incomplete = Set(
+            due.filter { (try? $0.content(from: readings)) == nil }.flatMap { $0.memberVersions(in: readings) })
         let groups = due.map { $0.memberVersions(in: readings) }
-        while let group = groups.first(where: { !$0.isDisjoint(with: incomplete) && !$0.isSubset(of: incomplete) }) { incomplete.formUnion(group) }
+        while let group = groups.first(where: { !$0.isDisjoint(with: incomplete) && !$0.isSubset(of: incomplete) }) {
+            incomplete.formUnion(group)
+        }
         return incomplete
     }
 

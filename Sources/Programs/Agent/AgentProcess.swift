@@ -12,8 +12,13 @@ struct AgentProcess {
     func run() async throws {
         let level = initial.agentSettings.logLevel
         let logger = Logger(label: "conclave.agent") { _ in JSONLogHandler(logLevel: level) }
-        let unknownNames = ClientSettingsSource.unknownVariables(among: EnvironmentVariables.names).map { Logger.MetadataValue.string($0) }
-        if !unknownNames.isEmpty { logger.warning("environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)]) }
+        let unknownNames = ClientSettingsSource.unknownVariables(among: EnvironmentVariables.names).map {
+            Logger.MetadataValue.string($0)
+        }
+        if !unknownNames.isEmpty {
+            logger.warning(
+                "environment variables that are no settings are ignored", metadata: ["variables": .array(unknownNames)])
+        }
         try initial.check(logger: logger)
         if isSingleRun { return try await SingleRun(configuration: initial, logger: logger).run() }
         let process = ProcessEvents()
@@ -22,8 +27,10 @@ struct AgentProcess {
         if let listener = initial.agentSettings.listener {
             let started = try await CredentialsServer.start(listener, served: served, logger: logger)
             server = started
-            FileHandles.print(ApplicationExports(settings: initial.settings, url: started.url, tokenFile: listener.tokenFile).text)
-            logger.notice("giving out credentials", metadata: ["url": "\(started.url)", "token_file": "\(listener.tokenFile)"])
+            FileHandles.print(
+                ApplicationExports(settings: initial.settings, url: started.url, tokenFile: listener.tokenFile).text)
+            logger.notice(
+                "giving out credentials", metadata: ["url": "\(started.url)", "token_file": "\(listener.tokenFile)"])
         }
         var configuration = initial
         var files = FileUpdater()
@@ -50,7 +57,9 @@ struct AgentProcess {
     private func reread(_ old: AgentConfiguration, served: ServedCredentials, logger: Logger) -> AgentConfiguration {
         do {
             let new = try old.reread(logger: logger)
-            if new.settings.roleARN != old.settings.roleARN || new.settings.identity != old.settings.identity { served.clear() }
+            if new.settings.roleARN != old.settings.roleARN || new.settings.identity != old.settings.identity {
+                served.clear()
+            }
             return new
         } catch {
             logger.error("cannot use the changed configuration; keeping the old one", metadata: ["reason": "\(error)"])
@@ -68,7 +77,8 @@ struct ApplicationExports {
     var text: String {
         var variables = [
             ("AWS_CONTAINER_CREDENTIALS_FULL_URI", url), ("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", tokenFile),
-            ("AWS_ENDPOINT_URL", settings.endpoint.url), ("AWS_REGION", settings.region), ("AWS_DEFAULT_REGION", settings.region),
+            ("AWS_ENDPOINT_URL", settings.endpoint.url), ("AWS_REGION", settings.region),
+            ("AWS_DEFAULT_REGION", settings.region),
         ]
         if let file = settings.authoritiesFile { variables.append(("AWS_CA_BUNDLE", file)) }
         return variables.map { "export \($0)=\($1.shellQuoted)\n" }.joined()

@@ -12,7 +12,8 @@ struct FileFlags: Sendable {
 
 /// The settings for what the agent does with its credentials: serve them, maintain files, and reload the application.
 struct AgentSettings: Sendable {
-    /// `listen`: loopback address and port of the credentials endpoint; `none` for no endpoint. Port 0 lets the system choose.
+    /// `listen`: loopback address and port of the credentials endpoint; `none` for no endpoint. Port 0 lets the system
+    /// choose.
     var listener: CredentialsListener?
     /// The files to maintain, from `--secret` and `--template`, and from `secrets` and `templates` in the configuration
     /// file.
@@ -31,22 +32,32 @@ struct AgentSettings: Sendable {
         listener = try CredentialsListener(source)
         var secrets = source.file?.secrets ?? []
         var templates = source.file?.templates ?? []
-        for text in flags.secrets { secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.read)) }
-        for text in flags.templates { templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.read)) }
+        for text in flags.secrets {
+            secrets.append(try RawSetting(text: text, origin: "--secret").parse(SecretFileSpec.read))
+        }
+        for text in flags.templates {
+            templates.append(try RawSetting(text: text, origin: "--template").parse(TemplateFileSpec.read))
+        }
         files = secrets.map { ManagedFile($0) }
         for template in templates { files.append(try ManagedFile(template)) }
         var paths: Set<String> = []
         for managed in files where !paths.insert(managed.file.path).inserted {
-            throw CommandFailure(description: "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
+            throw CommandFailure(
+                description:
+                    "'\(managed.file.path)' is the path of two \(managed.templatePath == nil ? "secrets" : "files")")
         }
         refreshSeconds = try source.read("refresh-seconds", SettingParser.number(in: 1...86_400))
         reload = ReloadAction(
-            pidFile: try source.read("reload-pid-file", SettingParser.path), signal: try source.read("reload-signal", SettingParser.signal) ?? SIGHUP,
+            pidFile: try source.read("reload-pid-file", SettingParser.path),
+            signal: try source.read("reload-signal", SettingParser.signal) ?? SIGHUP,
             command: try source.read("reload-command", SettingParser.path))
         if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
         guard listener != nil || !files.isEmpty else {
-            if source.file?.isEmpty == true { throw source.missing("secret to keep in a file", advice: "give --secret") }
-            throw CommandFailure(description: "nothing to do: listen is 'none', and there is no secret to keep in a file")
+            if source.file?.isEmpty == true {
+                throw source.missing("secret to keep in a file", advice: "give --secret")
+            }
+            throw CommandFailure(
+                description: "nothing to do: listen is 'none', and there is no secret to keep in a file")
         }
     }
 }

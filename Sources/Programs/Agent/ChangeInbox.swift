@@ -9,7 +9,9 @@ final class ChangeInbox: Sendable {
         var names: Set<String> = []
 
         /// Matches by substring, since an ARN contains its secret's name. A false match costs one unnecessary read.
-        func affects(_ file: ManagedFile) -> Bool { affectsAll || file.secretIDs.contains { id in names.contains { id.contains($0) } } }
+        func affects(_ file: ManagedFile) -> Bool {
+            affectsAll || file.secretIDs.contains { id in names.contains { id.contains($0) } }
+        }
     }
 
     private let pending = Mutex(PendingChanges())

@@ -13,7 +13,8 @@ final class ServedCredentials: Sendable {
 
     /// Nil until the first credentials arrive, once they have expired, and after ``withdraw(because:)``.
     var current: AccessCredentials? {
-        guard case .success(let credentials) = newest.withLock({ $0 }), credentials.isValid(at: WallClock.seconds) else { return nil }
+        guard case .success(let credentials) = newest.withLock({ $0 }), credentials.isValid(at: WallClock.seconds)
+        else { return nil }
         return credentials
     }
 
@@ -40,15 +41,19 @@ struct CredentialsAuthorizer: Sendable {
     /// The reason that a request gets no credentials. SDKs show both `code` and `message`, and retry on a status of 500
     /// or above.
     struct Refusal: Error {
-        static let host = Refusal(status: .forbidden, code: "host", message: "the Host header does not name this machine")
-        static let token = Refusal(status: .unauthorized, code: "token", message: "the Authorization header is not the token")
+        static let host = Refusal(
+            status: .forbidden, code: "host", message: "the Host header does not name this machine")
+        static let token = Refusal(
+            status: .unauthorized, code: "token", message: "the Authorization header is not the token")
         static let path = Refusal(status: .notFound, code: "path", message: "there is nothing here")
         static let method = Refusal(status: .methodNotAllowed, code: "method", message: "credentials are read with GET")
         static let unavailable = Refusal(
-            status: .serviceUnavailable, code: "unavailable", message: "there are no credentials yet, or no more: the agent's log says why")
+            status: .serviceUnavailable, code: "unavailable",
+            message: "there are no credentials yet, or no more: the agent's log says why")
 
         static func agentRefused(_ failure: ClientFailure) -> Refusal {
-            Refusal(status: .forbidden, code: "refused", message: "the agent has no credentials to give out: \(failure)")
+            Refusal(
+                status: .forbidden, code: "refused", message: "the agent has no credentials to give out: \(failure)")
         }
 
         let status: HTTPResponseStatus

@@ -51,9 +51,11 @@ final class CredentialsHandler: ChannelInboundHandler {
 
     private func send(_ context: ChannelHandlerContext, _ status: HTTPResponseStatus, _ body: ByteBuffer) {
         let headers: HTTPHeaders = [
-            "content-type": "application/json", "content-length": "\(body.readableBytes)", "cache-control": "no-store", "connection": "close",
+            "content-type": "application/json", "content-length": "\(body.readableBytes)", "cache-control": "no-store",
+            "connection": "close",
         ]
-        context.write(wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: status, headers: headers))), promise: nil)
+        context.write(
+            wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: status, headers: headers))), promise: nil)
         context.write(wrapOutboundOut(.body(.byteBuffer(body))), promise: nil)
         let sent = context.eventLoop.makePromise(of: Void.self)
         sent.futureResult.assumeIsolated().whenComplete { _ in
@@ -76,6 +78,8 @@ final class RefusalLog: Sendable {
 
     func record(_ refusal: CredentialsAuthorizer.Refusal) {
         guard let suppressed = limiter.withLock({ $0.admit(refusal.code) }) else { return }
-        logger.info("refused to give out credentials", metadata: ["reason": "\(refusal.message)", "suppressed": "\(suppressed)"])
+        logger.info(
+            "refused to give out credentials",
+            metadata: ["reason": "\(refusal.message)", "suppressed": "\(suppressed)"])
     }
 }

@@ -23,7 +23,9 @@ struct CredentialsListener: Equatable, Sendable {
         guard let file = try source.read("token-file", SettingParser.file) ?? Self.tokenFileDefault(source) else {
             throw source.missing(
                 "place for the authorization token",
-                advice: "give --token-file, or CONCLAVE_AGENT_TOKEN_FILE, or token-file in the configuration file; for files alone, --listen none")
+                advice:
+                    "give --token-file, or CONCLAVE_AGENT_TOKEN_FILE, or token-file in the configuration file; for files alone, --listen none"
+            )
         }
         tokenFile = file.hasPrefix("/") ? file : Self.workingDirectory + "/" + file
         tokenOwner = try source.read("token-owner", FileOwner.read)
@@ -32,7 +34,9 @@ struct CredentialsListener: Equatable, Sendable {
     private static func address(_ text: String) throws(InvalidValue) -> (host: String, port: Int) {
         let address = try SettingParser.listener(text)
         guard LoopbackHost.isLoopback(address.host) else {
-            throw InvalidValue("can be reached from other machines, and credentials are for this one alone; give 127.0.0.1:\(address.port)")
+            throw InvalidValue(
+                "can be reached from other machines, and credentials are for this one alone; give 127.0.0.1:\(address.port)"
+            )
         }
         return address
     }
@@ -40,7 +44,9 @@ struct CredentialsListener: Equatable, Sendable {
     /// The default token file is in a systemd service's `RuntimeDirectory=`, or in a logged-in user's runtime
     /// directory. Both are in memory.
     private static func tokenFileDefault(_ source: ClientSettingsSource) -> String? {
-        let directory = source.variable("RUNTIME_DIRECTORY")?.split(separator: ":").first.map(String.init) ?? source.variable("XDG_RUNTIME_DIR")
+        let directory =
+            source.variable("RUNTIME_DIRECTORY")?.split(separator: ":").first.map(String.init)
+            ?? source.variable("XDG_RUNTIME_DIR")
         return directory.map { $0 + "/conclave-agent.token" }
     }
 

@@ -22,7 +22,9 @@ struct CredentialsServer: Sendable {
     /// one's token.
     ///
     /// - Throws: ``CommandFailure`` if the port is in use; ``ClientFailure`` if the token cannot be written.
-    static func start(_ listener: CredentialsListener, served: ServedCredentials, logger: Logger) async throws -> CredentialsServer {
+    static func start(_ listener: CredentialsListener, served: ServedCredentials, logger: Logger) async throws
+        -> CredentialsServer
+    {
         let token = makeToken()
         let authorizer = CredentialsAuthorizer(token: token, served: served)
         let connections = ConnectionSlots(count: connectionsMax)
@@ -32,7 +34,9 @@ struct CredentialsServer: Sendable {
         let channel: any Channel
         do {
             channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .serverChannelOption(.backlog, value: CInt(connectionsMax)).serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .serverChannelOption(.backlog, value: CInt(connectionsMax)).serverChannelOption(
+                    .socketOption(.so_reuseaddr), value: 1
+                )
                 .childChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
                         guard connections.tryAcquire() else { throw ChannelError.ioOnClosedChannel }
@@ -41,14 +45,17 @@ struct CredentialsServer: Sendable {
                         limits.maxHeaderListSize = 16_384
                         limits.maxHeaderFieldCount = 64
                         let pipeline = channel.pipeline.syncOperations
-                        try pipeline.configureHTTPServerPipeline(withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
+                        try pipeline.configureHTTPServerPipeline(
+                            withEncoderConfiguration: .init(), withDecoderLimitConfiguration: limits)
                         try pipeline.addHandler(CredentialsHandler(authorizer: authorizer, refusals: refusals))
                     }
                 }
                 .bind(host: host, port: listener.port).get()
         } catch let error as IOError {
             throw CommandFailure(
-                description: "cannot listen on port \(listener.port) of '\(listener.host)' (listen): \(String(cString: strerror(error.errnoCode)))")
+                description:
+                    "cannot listen on port \(listener.port) of '\(listener.host)' (listen): \(String(cString: strerror(error.errnoCode)))"
+            )
         }
         do throws(ClientFailure) {
             try listener.token.write(token, at: try listener.token.locate())
@@ -57,7 +64,8 @@ struct CredentialsServer: Sendable {
             throw error
         }
         let address = SocketAddress.text(host, channel.localAddress?.port ?? listener.port)
-        return CredentialsServer(url: "http://\(address)\(CredentialsAuthorizer.path)", channel: channel, tokenFile: listener.token)
+        return CredentialsServer(
+            url: "http://\(address)\(CredentialsAuthorizer.path)", channel: channel, tokenFile: listener.token)
     }
 
     /// Returns 256 random bits in hexadecimal, with no trailing newline because SDKs send the file's whole content as a

@@ -25,7 +25,9 @@ struct FileConflicts {
             let keys = [Self.name(location)] + (location.status.map { [Key.file(FileLocation.Inode($0))] } ?? [])
             self.written[file] = (use, keys)
             add(keys, "\(use) ('\(file.path)')")
-            add([.name(ReloadMarker(location: location).name, directory: location.directoryInode)], "the reload marker of '\(file.path)'")
+            add(
+                [.name(ReloadMarker(location: location).name, directory: location.directoryInode)],
+                "the reload marker of '\(file.path)'")
         }
         var status = stat()
         for (path, use) in read {
@@ -39,7 +41,9 @@ struct FileConflicts {
     }
 
     /// Whether the file's path resolved to this location when the conflicts were computed.
-    func covers(_ file: OutputFile, at location: FileLocation) -> Bool { written[file]?.keys.first == Self.name(location) }
+    func covers(_ file: OutputFile, at location: FileLocation) -> Bool {
+        written[file]?.keys.first == Self.name(location)
+    }
 
     /// - Throws: ``ClientFailure`` naming both uses, if the file has a conflict.
     func check(_ file: OutputFile) throws(ClientFailure) {
@@ -53,5 +57,7 @@ struct FileConflicts {
         for key in keys { uses[key, default: []].append(use) }
     }
 
-    private static func name(_ location: FileLocation) -> Key { .name(location.name, directory: location.directoryInode) }
+    private static func name(_ location: FileLocation) -> Key {
+        .name(location.name, directory: location.directoryInode)
+    }
 }

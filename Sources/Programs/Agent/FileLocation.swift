@@ -12,9 +12,10 @@ struct FileLocation {
         let device: dev_t
         let number: ino_t
 
-        init(_ status: stat) { 
-        device = status.st_dev
-        number = status.st_ino }
+        init(_ status: stat) {
+            device = status.st_dev
+            number = status.st_ino
+        }
     }
 
     /// Linux's own limit (path_resolution(7)).
@@ -43,11 +44,14 @@ struct FileLocation {
             name = rest.removeFirst()
             guard var entry = try directory.entry(name) else {
                 if rest.isEmpty { break }
-                throw ClientFailure("there is no directory '\(directory.path(of: name))' for '\(path)'; create it", isRetryable: true)
+                throw ClientFailure(
+                    "there is no directory '\(directory.path(of: name))' for '\(path)'; create it", isRetryable: true)
             }
             if entry.status.st_mode & S_IFMT == S_IFLNK {
                 linkCount += 1
-                guard linkCount <= Self.linkCountMax else { throw ClientFailure("the symbolic links of '\(path)' form a loop; remove one") }
+                guard linkCount <= Self.linkCountMax else {
+                    throw ClientFailure("the symbolic links of '\(path)' form a loop; remove one")
+                }
                 if !Self.isTrusted(entry.status.st_uid) { foreignLinks.append((entry, rest.isEmpty)) }
                 guard entry.isInProc else {
                     let target = try entry.target()
@@ -71,7 +75,9 @@ struct FileLocation {
         self.directory = directory
         // A user's link to a directory inside a tree that the same user owns, like a deployment's `current`, gives that
         // user no new access.
-        self.untrustedLink = foreignLinks.first { $0.isLast || !owners.contains($0.link.status.st_uid) }.map { ($0.link.path, $0.link.status.st_uid) }
+        self.untrustedLink = foreignLinks.first { $0.isLast || !owners.contains($0.link.status.st_uid) }.map {
+            ($0.link.path, $0.link.status.st_uid)
+        }
     }
 
     /// The file's status when the path was resolved; nil if the file did not exist.
@@ -126,7 +132,9 @@ private final class PathDescriptor {
             let code = errno
             if descriptor >= 0 { close(descriptor) }
             if code == ENOENT { return nil }
-            throw ClientFailure("cannot reach '\(path)': \(String(cString: strerror(code)))", isRetryable: code != ENOTDIR && code != ENAMETOOLONG)
+            throw ClientFailure(
+                "cannot reach '\(path)': \(String(cString: strerror(code)))",
+                isRetryable: code != ENOTDIR && code != ENAMETOOLONG)
         }
         self.descriptor = descriptor
         self.path = path
@@ -138,7 +146,9 @@ private final class PathDescriptor {
     /// Opens the directory in which resolution of `path` starts: the root or the working directory.
     static func start(of path: String) throws(ClientFailure) -> PathDescriptor {
         let name = path.utf8.first == UInt8(ascii: "/") ? "/" : "."
-        guard let entry = try PathDescriptor(name, in: AT_FDCWD, path: name, flags: 0) else { throw ClientFailure("the working directory is gone") }
+        guard let entry = try PathDescriptor(name, in: AT_FDCWD, path: name, flags: 0) else {
+            throw ClientFailure("the working directory is gone")
+        }
         return entry
     }
 
@@ -149,7 +159,9 @@ private final class PathDescriptor {
     /// The owners of this directory and of its accessible ancestors.
     var ownersUpToRoot: [uid_t] {
         sequence(first: self) { below in
-            (try? below.entry("..")).flatMap { FileLocation.Inode($0.status) == FileLocation.Inode(below.status) ? nil : $0 }
+            (try? below.entry("..")).flatMap {
+                FileLocation.Inode($0.status) == FileLocation.Inode(below.status) ? nil : $0
+            }
         }.map(\.status.st_uid)
     }
 
@@ -159,7 +171,8 @@ private final class PathDescriptor {
     func target() throws(ClientFailure) -> String {
         var text = [CChar](repeating: 0, count: Int(PATH_MAX))
         let count = readlinkat(descriptor, "", &text, Int(PATH_MAX))
-        guard count > 0, let target = String(validating: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self) else {
+        guard count > 0, let target = String(validating: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        else {
             throw ClientFailure("the symbolic link '\(path)' holds no path in UTF-8")
         }
         return target
@@ -174,6 +187,8 @@ private final class PathDescriptor {
     /// source.
     var mount: Substring? {
         // /proc may not be mounted.
-        (try? TextFile.read("/proc/self/fdinfo/\(descriptor)"))?.split(separator: "\n").first { $0.hasPrefix("mnt_id:") }
+        (try? TextFile.read("/proc/self/fdinfo/\(descriptor)"))?.split(separator: "\n").first {
+            $0.hasPrefix("mnt_id:")
+        }
     }
 }

@@ -49,7 +49,9 @@ struct FileUpdater: Sendable {
             if command != nil { return false }
             if file.matches(found) || found == acceptedPermissions[file] {
                 // Check for a marker, since the file's directory may not have existed at startup.
-                if acceptedPermissions[file] == nil, reload.isConfigured, !reloading.contains(file), ReloadMarker(location: location).exists {
+                if acceptedPermissions[file] == nil, reload.isConfigured, !reloading.contains(file),
+                    ReloadMarker(location: location).exists
+                {
                     pendingReload.insert(file)
                 }
                 acceptedPermissions[file] = found
@@ -64,12 +66,18 @@ struct FileUpdater: Sendable {
         if requiresReload { isMarkerNew = try marker.create() }
         do throws(ClientFailure) { acceptedPermissions[file] = try file.write(content, at: location) } catch {
             // A write can fail even after the new file has been renamed into place.
-            if requiresReload, !hasContent, location.hasContent(content) { pendingReload.insert(file) } else if isMarkerNew { marker.remove() }
+            if requiresReload, !hasContent, location.hasContent(content) {
+                pendingReload.insert(file)
+            } else if isMarkerNew {
+                marker.remove()
+            }
             throw error
         }
         if requiresReload { pendingReload.insert(file) }
         if let old = location.status, old.st_nlink > 1 {
-            logger.warning("other hard links to the file keep the old value; use symbolic links", metadata: ["path": "\(file.path)"])
+            logger.warning(
+                "other hard links to the file keep the old value; use symbolic links",
+                metadata: ["path": "\(file.path)"])
         }
         return true
     }
@@ -113,17 +121,26 @@ struct FileUpdater: Sendable {
     /// out, or rerun the command forever.
     private mutating func acceptPermissions(_ logger: Logger) {
         for file in intactBeforeCommand {
-            guard let before = acceptedPermissions[file], let found = Self.permissions(of: file), found != before else { continue }
+            guard let before = acceptedPermissions[file], let found = Self.permissions(of: file), found != before else {
+                continue
+            }
             acceptedPermissions[file] = found
             logger.notice(
                 "the reload command changed a file's mode or owner",
-                metadata: ["path": "\(file.path)", "mode": "0\(String(found.mode, radix: 8))", "owner": "\(found.user):\(found.group)"])
+                metadata: [
+                    "path": "\(file.path)", "mode": "0\(String(found.mode, radix: 8))",
+                    "owner": "\(found.user):\(found.group)",
+                ])
         }
     }
 
     /// Returns nil if the path cannot be resolved right now; the next refresh reports that.
-    private static func permissions(of file: OutputFile) -> OutputFile.Permissions? { (try? file.locate())?.status.map(OutputFile.Permissions.init) }
+    private static func permissions(of file: OutputFile) -> OutputFile.Permissions? {
+        (try? file.locate())?.status.map(OutputFile.Permissions.init)
+    }
 
     /// Returns nil if the path cannot be resolved right now; the next refresh reports that.
-    private static func marker(of file: OutputFile) -> ReloadMarker? { (try? file.locate()).map { ReloadMarker(location: $0) } }
+    private static func marker(of file: OutputFile) -> ReloadMarker? {
+        (try? file.locate()).map { ReloadMarker(location: $0) }
+    }
 }

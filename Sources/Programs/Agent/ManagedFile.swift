@@ -72,10 +72,14 @@ struct ManagedFile: Sendable {
         switch origin {
         case .value(let reference):
             let version = used.map(\.versionID).joined()
-            logger.notice("wrote the value of a \(reference.source.kind) to its file", metadata: logMetadata.merging(["version": "\(version)"]) { $1 })
+            logger.notice(
+                "wrote the value of a \(reference.source.kind) to its file",
+                metadata: logMetadata.merging(["version": "\(version)"]) { $1 })
         case .template:
             let versions = Logger.MetadataValue.array(used.map { "\($0.name) \($0.versionID)" })
-            logger.notice("wrote the result of a template to its file", metadata: logMetadata.merging(["versions": versions]) { $1 })
+            logger.notice(
+                "wrote the result of a template to its file",
+                metadata: logMetadata.merging(["versions": versions]) { $1 })
         }
     }
 }

@@ -12,10 +12,11 @@ struct OutputFile: Hashable, Sendable {
         let user: uid_t
         let group: gid_t
 
-        init(_ status: stat) { 
-        mode = status.st_mode & 0o7777
-        user = status.st_uid
-        group = status.st_gid }
+        init(_ status: stat) {
+            mode = status.st_mode & 0o7777
+            user = status.st_uid
+            group = status.st_gid
+        }
     }
 
     let path: String
@@ -35,14 +36,17 @@ struct OutputFile: Hashable, Sendable {
                     + "give the real path, or make the agent's user the owner of the link (chown -h)")
         }
         guard let status = location.status else { return location }
-        if let type = Self.irregularType(status) { throw ClientFailure("'\(path)' is \(type); give the path of a regular file") }
+        if let type = Self.irregularType(status) {
+            throw ClientFailure("'\(path)' is \(type); give the path of a regular file")
+        }
         guard !location.isMountPoint else { throw mountedFailure }
         return location
     }
 
     /// Whether these are the permissions that ``write(_:at:)`` would set.
     func matches(_ permissions: Permissions) -> Bool {
-        permissions.mode == mode && permissions.user == owner?.user ?? geteuid() && owner?.group ?? permissions.group == permissions.group
+        permissions.mode == mode && permissions.user == owner?.user ?? geteuid()
+            && owner?.group ?? permissions.group == permissions.group
     }
 
     /// Replaces the file atomically, using `DurableFile`.
@@ -56,7 +60,9 @@ struct OutputFile: Hashable, Sendable {
                 // with a link. Set the mode first: a process that may change a file's owner is not necessarily allowed
                 // to chmod it afterwards.
                 guard fchmod(file.descriptor, mode) == 0 else { throw failure("set the mode of") }
-                if let owner, fchown(file.descriptor, owner.user, owner.group ?? gid_t.max) != 0 { throw failure("change the owner of") }
+                if let owner, fchown(file.descriptor, owner.user, owner.group ?? gid_t.max) != 0 {
+                    throw failure("change the owner of")
+                }
                 var status = stat()
                 guard fstat(file.descriptor, &status) == 0 else { throw failure("inspect") }
                 try file.publish()
@@ -73,7 +79,9 @@ struct OutputFile: Hashable, Sendable {
         ClientFailure("'\(path)' is a mount point, which cannot be replaced; mount its directory instead of the file")
     }
 
-    private func failure(_ what: String) -> ClientFailure { ClientFailure("cannot \(what) '\(path)': \(String(cString: strerror(errno)))") }
+    private func failure(_ what: String) -> ClientFailure {
+        ClientFailure("cannot \(what) '\(path)': \(String(cString: strerror(errno)))")
+    }
 
     private static func irregularType(_ status: stat) -> String? {
         switch status.st_mode & S_IFMT {
@@ -93,7 +101,8 @@ extension FileLocation {
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
         var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size == content.count else { return false }
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size == content.count
+        else { return false }
         var done = 0
         let found = SecretBytes(count: content.count) { bytes in
             while done < bytes.count {

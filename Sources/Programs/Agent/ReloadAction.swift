@@ -25,17 +25,24 @@ struct ReloadAction: Sendable {
         // A process that is not running reads the files when it starts, so it needs no signal.
         var status = stat()
         guard stat(file, &status) == 0 else {
-            guard errno == ENOENT else { throw ClientFailure("cannot reach the pid file '\(file)': \(String(cString: strerror(errno)))") }
+            guard errno == ENOENT else {
+                throw ClientFailure("cannot reach the pid file '\(file)': \(String(cString: strerror(errno)))")
+            }
             return logger.info("no process to signal: there is no pid file", metadata: ["file": "\(file)"])
         }
         // A pipe would block the agent.
-        guard status.st_mode & S_IFMT == S_IFREG else { throw ClientFailure("the pid file '\(file)' is not a regular file") }
+        guard status.st_mode & S_IFMT == S_IFREG else {
+            throw ClientFailure("the pid file '\(file)' is not a regular file")
+        }
         let text: String
-        do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch { throw ClientFailure(error.description) }
+        do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch {
+            throw ClientFailure(error.description)
+        }
         // IDs of 0 and below would signal process groups.
         guard let process = pid_t(text), process > 1 else { throw ClientFailure("'\(file)' holds no process id") }
         if kill(process, signal) != 0, errno != ESRCH {
-            throw ClientFailure("cannot signal the process \(process) of '\(file)': \(String(cString: strerror(errno)))")
+            throw ClientFailure(
+                "cannot signal the process \(process) of '\(file)': \(String(cString: strerror(errno)))")
         }
         logger.notice("signalled the process", metadata: ["pid": "\(process)"])
     }

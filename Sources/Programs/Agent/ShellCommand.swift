@@ -30,7 +30,9 @@ struct ShellCommand: Sendable {
         ///   command keeps running and can be waited for again.
         func waitForExit() async -> Result<Void, ClientFailure>? {
             guard let ending = await command.waitForExit() else { return nil }
-            return ending == .exited(0) ? .success(()) : .failure(ClientFailure("the reload command \(ending)", isRetryable: ending == .timedOut))
+            return ending == .exited(0)
+                ? .success(())
+                : .failure(ClientFailure("the reload command \(ending)", isRetryable: ending == .timedOut))
         }
     }
 }

@@ -9,13 +9,16 @@ struct ClientEnvironment {
     /// Prefixes of the lines that are regenerated at each start. Other lines, such as the access key and the user's
     /// additions, are kept.
     private static let generatedLinePrefixes = [
-        "# Written by ", "unset ", "export AWS_CA_BUNDLE=", "export AWS_DEFAULT_REGION=", "export AWS_REGION=", "export NODE_EXTRA_CA_CERTS=",
+        "# Written by ", "unset ", "export AWS_CA_BUNDLE=", "export AWS_DEFAULT_REGION=", "export AWS_REGION=",
+        "export NODE_EXTRA_CA_CERTS=",
         "export AWS_ENDPOINT_URL=", "export CONCLAVE_ENDPOINTS=", "export CONCLAVE_DATA_DIR=",
     ]
     /// Variables that would point clients at another account or endpoint.
     private static let variablesToUnset = [
-        "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_SECRETS_MANAGER", "AWS_ENDPOINT_URL_IAM", "AWS_ENDPOINT_URL_STS",
-        "AWS_ENDPOINT_URL_LAMBDA", "AWS_ENDPOINT_URL_KMS", "AWS_ENDPOINT_URL_SSM", "AWS_ENDPOINT_URL_CLOUDTRAIL", "AWS_ENDPOINT_URL_SIGNIN",
+        "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_SECRETS_MANAGER", "AWS_ENDPOINT_URL_IAM",
+        "AWS_ENDPOINT_URL_STS",
+        "AWS_ENDPOINT_URL_LAMBDA", "AWS_ENDPOINT_URL_KMS", "AWS_ENDPOINT_URL_SSM", "AWS_ENDPOINT_URL_CLOUDTRAIL",
+        "AWS_ENDPOINT_URL_SIGNIN",
         "AWS_DEFAULT_PROFILE", "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
     ]
 
@@ -25,7 +28,9 @@ struct ClientEnvironment {
 
     /// Creates the file with the access key; ``update(region:authoritiesFile:endpoints:dataDirectory:)`` adds the rest.
     func create(_ credentials: AccessCredentials) throws {
-        let lines = SecretBytes("export AWS_ACCESS_KEY_ID=\(credentials.accessKeyID)\nexport AWS_SECRET_ACCESS_KEY=", credentials.secret, "\n")
+        let lines = SecretBytes(
+            "export AWS_ACCESS_KEY_ID=\(credentials.accessKeyID)\nexport AWS_SECRET_ACCESS_KEY=", credentials.secret,
+            "\n")
         try PrivateFile.write(lines.bytes, to: file)
     }
 
@@ -38,7 +43,8 @@ struct ClientEnvironment {
                 return line.map { UnsafeRawBufferPointer(rebasing: $0.dropFirst(start.count)) }
             }
             guard let id = value("AWS_ACCESS_KEY_ID"), let secret = value("AWS_SECRET_ACCESS_KEY") else { return nil }
-            return AccessCredentials(accessKeyID: String(decoding: id, as: UTF8.self), secret: SecretBytes(copying: secret))
+            return AccessCredentials(
+                accessKeyID: String(decoding: id, as: UTF8.self), secret: SecretBytes(copying: secret))
         }
     }
 
@@ -65,11 +71,14 @@ struct ClientEnvironment {
 
     private func keptLines() throws -> SecretBytes {
         try PrivateFile.read(file).withUnsafeBytes { text in
-            let lines = text.split(separator: UInt8(ascii: "\n")).filter { line in !Self.generatedLinePrefixes.contains { line.starts(with: $0.utf8) } }
+            let lines = text.split(separator: UInt8(ascii: "\n")).filter { line in
+                !Self.generatedLinePrefixes.contains { line.starts(with: $0.utf8) }
+            }
             return SecretBytes(count: lines.reduce(0) { $0 + $1.count + 1 }) { kept in
                 var end = 0
                 for line in lines {
-                    UnsafeMutableRawBufferPointer(rebasing: kept[end...]).copyMemory(from: UnsafeRawBufferPointer(rebasing: line))
+                    UnsafeMutableRawBufferPointer(rebasing: kept[end...]).copyMemory(
+                        from: UnsafeRawBufferPointer(rebasing: line))
                     end += line.count + 1
                     kept[end - 1] = UInt8(ascii: "\n")
                 }

@@ -33,7 +33,10 @@ package struct DevCommand: AsyncParsableCommand {
     @Option(help: "The account of a new cluster, 12 digits. Chosen at random if not given.")
     var account: String?
 
-    @Option(help: "Access key id of the account's root; put its secret into \(EnvironmentVariables.secretAccessKey). Chosen at random if not given.")
+    @Option(
+        help:
+            "Access key id of the account's root; put its secret into \(EnvironmentVariables.secretAccessKey). Chosen at random if not given."
+    )
     var accessKeyID: String?
 
     @Flag(help: "Do not start a function runner. Secrets rotate only while a runner runs.")
@@ -75,10 +78,12 @@ package struct DevCommand: AsyncParsableCommand {
 
     private func serve(_ cluster: inout LocalCluster, _ home: DevDirectory) async throws {
         try await start(&cluster) { cluster, key in
-            try await SampleSecret.store(at: try cluster.endpoints()[0], authoritiesFile: cluster.authoritiesFile, as: key, region: region)
+            try await SampleSecret.store(
+                at: try cluster.endpoints()[0], authoritiesFile: cluster.authoritiesFile, as: key, region: region)
         }
         guard FileHandles.write(try introduction(to: cluster, home)) else {
-            throw CommandFailure(description: "nobody can learn how to reach the cluster: standard output is closed or full")
+            throw CommandFailure(
+                description: "nobody can learn how to reach the cluster: standard output is closed or full")
         }
         try await cluster.supervise()
     }
@@ -90,21 +95,28 @@ package struct DevCommand: AsyncParsableCommand {
         try await start(&cluster) { _, _ in }
     }
 
-    private func start(_ cluster: inout LocalCluster, whenNew: (LocalCluster, AccessCredentials) async throws -> Void) async throws {
-        if let nodes, nodes < cluster.nodes.count { FileHandles.print("the cluster has \(cluster.nodes.count) nodes, and none is removed\n") }
+    private func start(_ cluster: inout LocalCluster, whenNew: (LocalCluster, AccessCredentials) async throws -> Void)
+        async throws
+    {
+        if let nodes, nodes < cluster.nodes.count {
+            FileHandles.print("the cluster has \(cluster.nodes.count) nodes, and none is removed\n")
+        }
         try await cluster.start(count: nodes ?? 1, account: account, accessKeyID: accessKeyID, whenNew: whenNew)
         await cluster.setRunner(options: noRunner ? nil : functions.arguments)
     }
 
     private func start(_ number: Int, of cluster: inout LocalCluster) async throws {
-        guard (1...cluster.nodes.count).contains(number) else { throw CommandFailure(description: "there is no node \(number) in region \(region)") }
+        guard (1...cluster.nodes.count).contains(number) else {
+            throw CommandFailure(description: "there is no node \(number) in region \(region)")
+        }
         let start = ContinuousClock.now
         let name = "node \(number) of region \(region)"
         guard try await cluster.start(only: number) else {
             return FileHandles.print("\(name) runs; it serves as soon as a majority of the nodes does\n")
         }
         let tenths = (ContinuousClock.now - start) / .milliseconds(100)
-        FileHandles.print("\(name) serves at \(try cluster.endpoints()[number - 1].url) after \((tenths).rounded() / 10) s\n")
+        FileHandles.print(
+            "\(name) serves at \(try cluster.endpoints()[number - 1].url) after \((tenths).rounded() / 10) s\n")
     }
 
     /// Returns the getting-started text. Its commands pass `--endpoint-url`, because Debian's AWS CLI ignores
@@ -126,7 +138,8 @@ package struct DevCommand: AsyncParsableCommand {
             """
         text +=
             home.isTemporary
-            ? "Ctrl-C ends the cluster and removes all that it holds.\n" : "Ctrl-C ends the cluster. Its data stays in '\(cluster.folder)'.\n"
+            ? "Ctrl-C ends the cluster and removes all that it holds.\n"
+            : "Ctrl-C ends the cluster. Its data stays in '\(cluster.folder)'.\n"
         return text
     }
 }

@@ -22,7 +22,9 @@ struct DevDirectory {
             directoryPath = try Self.makeTemporary()
         }
         // Make the path absolute, since the user's other terminal has a different working directory.
-        guard let resolved = realpath(directoryPath, nil) else { throw FileFailure(operation: .open, path: directoryPath, errno: errno) }
+        guard let resolved = realpath(directoryPath, nil) else {
+            throw FileFailure(operation: .open, path: directoryPath, errno: errno)
+        }
         path = String(cString: resolved)
         free(resolved)
         let names = DataDirectory(path: path).entryNames(besides: "")
@@ -35,7 +37,9 @@ struct DevDirectory {
     private static func makeTemporary() throws(CommandFailure) -> String {
         var template = Array("\(EnvironmentVariables.text("TMPDIR") ?? "/tmp")/conclave-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else {
-            throw CommandFailure(description: "cannot make a temporary directory: \(String(cString: strerror(errno))); name one with --directory")
+            throw CommandFailure(
+                description:
+                    "cannot make a temporary directory: \(String(cString: strerror(errno))); name one with --directory")
         }
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }

@@ -39,7 +39,9 @@ struct LocalCluster {
 
     private static func nodes(in folder: String) -> [LocalNode] {
         var nodes: [LocalNode] = []
-        while case let next = LocalNode(number: nodes.count + 1, in: folder), access(next.folder, F_OK) == 0 { nodes.append(next) }
+        while case let next = LocalNode(number: nodes.count + 1, in: folder), access(next.folder, F_OK) == 0 {
+            nodes.append(next)
+        }
         return nodes
     }
 
@@ -48,7 +50,10 @@ struct LocalCluster {
 
     func endpoints() throws(CommandFailure) -> [APIEndpoint] {
         var endpoints: [APIEndpoint] = []
-        for node in nodes { endpoints.append(try RawSetting(text: "https://" + node.address(.api), origin: node.folder).parse(APIEndpoint.parse)) }
+        for node in nodes {
+            endpoints.append(
+                try RawSetting(text: "https://" + node.address(.api), origin: node.folder).parse(APIEndpoint.parse))
+        }
         return endpoints
     }
 
@@ -61,7 +66,8 @@ struct LocalCluster {
         guard exitsWithParent else { return }
         for node in nodes {
             guard let process = node.process else { continue }
-            throw CommandFailure(description: "node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
+            throw CommandFailure(
+                description: "node \(node.number) of '\(folder)' runs already; stop it first: kill \(process)")
         }
     }
 
@@ -69,7 +75,8 @@ struct LocalCluster {
     ///
     /// - Parameter whenNew: Called with the root user's access key as soon as a newly created cluster serves.
     mutating func start(
-        count: Int, account: String?, accessKeyID: String?, whenNew: (LocalCluster, AccessCredentials) async throws -> Void
+        count: Int, account: String?, accessKeyID: String?,
+        whenNew: (LocalCluster, AccessCredentials) async throws -> Void
     ) async throws {
         let created = try makeIfNew(account: account, accessKeyID: accessKeyID)
         try startMembers()
@@ -87,7 +94,8 @@ struct LocalCluster {
         // Copy the CA certificate again, since the CA may have been rotated.
         try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
         try environment.update(
-            region: region, authoritiesFile: authoritiesFile, endpoints: try endpoints().map(\.url), dataDirectory: nodes[0].directory.path)
+            region: region, authoritiesFile: authoritiesFile, endpoints: try endpoints().map(\.url),
+            dataDirectory: nodes[0].directory.path)
     }
 
     /// Whether the cluster is up and some nodes cannot write their audit trail; prints a warning for each. Each node's
@@ -95,14 +103,19 @@ struct LocalCluster {
     private func hasOnlyAuditFailures(_ status: ClusterStatus) -> Bool {
         let failing = status.nodes.filter { $0.audit == "failing" }
         guard !failing.isEmpty, status.nodes.allSatisfy({ $0.voter && $0.leader != nil }) else { return false }
-        for node in failing { FileHandles.printToStandardError("node \(node.id) cannot write its audit trail; its log in '\(folder)' says why") }
+        for node in failing {
+            FileHandles.printToStandardError(
+                "node \(node.id) cannot write its audit trail; its log in '\(folder)' says why")
+        }
         return true
     }
 
     /// Whether the cluster's only problem is members whose local data is gone; prints a hint for each.
     private func hasOnlyLostNodes(_ status: ClusterStatus) -> Bool {
         let lost = status.nodes.filter { $0.role == "unreachable" }
-        guard !lost.isEmpty, status.nodes.count - lost.count == nodes.count, status.nodes.allSatisfy({ $0.voter || $0.role == "unreachable" }) else {
+        guard !lost.isEmpty, status.nodes.count - lost.count == nodes.count,
+            status.nodes.allSatisfy({ $0.voter || $0.role == "unreachable" })
+        else {
             return false
         }
         for node in lost {
@@ -113,17 +126,21 @@ struct LocalCluster {
         return true
     }
 
-    private mutating func makeIfNew(account: String?, accessKeyID: String?) throws -> (account: String, key: AccessCredentials)? {
+    private mutating func makeIfNew(account: String?, accessKeyID: String?) throws -> (
+        account: String, key: AccessCredentials
+    )? {
         guard !environment.exists, !nodes.contains(where: \.directory.hasNode) else {
             guard environment.exists else {
                 throw CommandFailure(
                     description:
-                        "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over")
+                        "'\(folder)' holds a cluster, but the file 'env' with its root key is gone; put it back, or remove '\(folder)' to start over"
+                )
             }
             // Do not initialize again: the new cluster would replace one whose other nodes may still be alive.
             guard let first = nodes.first, first.directory.hasNode else {
                 throw CommandFailure(
-                    description: "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
+                    description:
+                        "the data of node 1 is gone from '\(folder)', and the other nodes, which may hold secrets, are found through it; "
                         + "put it back, or remove '\(folder)' to start over")
             }
             return nil
@@ -134,7 +151,8 @@ struct LocalCluster {
         var ports = knownPorts
         try nodes[0].chooseAddresses(&ports)
         let created = try LocalClusterInitializer.make(
-            nodes[0], region: region, account: account, accessKeyID: accessKeyID, variables: LocalNode.variables(exitsWithParent: exitsWithParent))
+            nodes[0], region: region, account: account, accessKeyID: accessKeyID,
+            variables: LocalNode.variables(exitsWithParent: exitsWithParent))
         // Keep a copy of the CA certificate, since the first node may be removed later.
         try TextFile.write(try TextFile.read(nodes[0].directory.authorityCertificateFile), to: authoritiesFile)
         try TextFile.write("", to: auditSwitchMarker)
@@ -150,7 +168,9 @@ struct LocalCluster {
     }
 
     /// The ports of the nodes of all regions, including nodes that are currently down.
-    private var knownPorts: LocalPorts { LocalPorts(taken: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) })) }
+    private var knownPorts: LocalPorts {
+        LocalPorts(taken: Set(regionFolders.flatMap { Self.nodes(in: $0).flatMap(\.ports) }))
+    }
 
     private var regionFolders: [String] {
         ((try? FileManager.default.contentsOfDirectory(atPath: folder + "/..")) ?? []).map { "\(folder)/../\($0)" }
@@ -180,7 +200,8 @@ struct LocalCluster {
     private mutating func join(_ number: Int) async throws {
         if number > nodes.count { try addNode() }
         let index = number - 1
-        let answer = try AdminClient(directory: nodes[0].directory).sendRequest(ClusterRequest.createToken(validSeconds: 3_600))
+        let answer = try AdminClient(directory: nodes[0].directory).sendRequest(
+            ClusterRequest.createToken(validSeconds: 3_600))
         guard case .secret(let token)? = try JSONReader.read(answer.bytes, secretMembers: ["token"])["token"] else {
             throw CommandFailure(description: "node 1 runs another version; stop it first")
         }
@@ -203,8 +224,11 @@ struct LocalCluster {
         let node = nodes[number - 1]
         let hasMajority = 2 * nodes.count(where: { $0.process != nil }) > nodes.count
         try await wait(for: [node]) {
-            guard node.hasServed, let status = try? AdminClient(directory: node.directory).status().status else { return false }
-            return !hasMajority || status.health != .noQuorum && status.nodes.contains { $0.id == status.node && $0.leader != nil }
+            guard node.hasServed, let status = try? AdminClient(directory: node.directory).status().status else {
+                return false
+            }
+            return !hasMajority
+                || status.health != .noQuorum && status.nodes.contains { $0.id == status.node && $0.leader != nil }
         }
         return hasMajority
     }
@@ -220,9 +244,14 @@ struct LocalCluster {
             let user = RunnerUser(endpoint: endpoints[0], authoritiesFile: authoritiesFile, region: region)
             let others = regionFolders.map { LocalRunner(in: $0, exitsWithParent: false).credentialsFile }
             try await user.provideKey(in: runner.credentialsFile, others: others, root: try environment.rootKey())
-            let connectionOptions = ["--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle", authoritiesFile]
+            let connectionOptions = [
+                "--endpoint-url", endpoints.map(\.url).joined(separator: ","), "--region", region, "--ca-bundle",
+                authoritiesFile,
+            ]
             try await runner.run(with: connectionOptions + options)
-        } catch { FileHandles.printToStandardError("no runner of functions was started, so no secret rotates: \(error)") }
+        } catch {
+            FileHandles.printToStandardError("no runner of functions was started, so no secret rotates: \(error)")
+        }
     }
 
     /// A marker file for clusters whose auditing follows the cluster's audit switch, so that their nodes need no
@@ -235,10 +264,13 @@ struct LocalCluster {
     private mutating func launch(_ index: Int, _ joinInfo: LocalNode.JoinInfo? = nil) throws {
         let hasTrail = nodes.contains { access($0.directory.auditDirectory, F_OK) == 0 }
         let auditSettings = ["audit"] + (exitsWithParent ? [] : ["config"])
-        let isAuditUnset = auditSettings.allSatisfy { EnvironmentVariables.text(EnvironmentVariables.name(of: $0)) == nil }
+        let isAuditUnset = auditSettings.allSatisfy {
+            EnvironmentVariables.text(EnvironmentVariables.name(of: $0)) == nil
+        }
         if isAuditUnset, !hasTrail { try TextFile.write("", to: auditSwitchMarker) }
         let keepsLegacyAudit = isAuditUnset && access(auditSwitchMarker, F_OK) != 0
-        try nodes[index].start(joinInfo, exitsWithParent: exitsWithParent, settings: keepsLegacyAudit ? ["--audit", "true"] : [])
+        try nodes[index].start(
+            joinInfo, exitsWithParent: exitsWithParent, settings: keepsLegacyAudit ? ["--audit", "true"] : [])
     }
 
     // MARK: Waiting
@@ -251,7 +283,9 @@ struct LocalCluster {
         let members = nodes.filter(\.directory.hasNode)
         try await wait(for: members) {
             guard members.allSatisfy(\.hasServed), let status = try? first.status().status else { return false }
-            guard let full = status.nodes.first(where: { $0.diskLow == true }) else { return status.health == .healthy || isEnough(status) }
+            guard let full = status.nodes.first(where: { $0.diskLow == true }) else {
+                return status.health == .healthy || isEnough(status)
+            }
             throw CommandFailure(
                 description:
                     "only \((full.diskFreeBytes ?? 0) >> 20) MiB are free for '\(folder)', so the nodes take no writes; make room, or choose another directory"
@@ -263,11 +297,14 @@ struct LocalCluster {
         let deadline = ContinuousClock.now + Self.startTimeout
         while try !isReached() {
             if events.isStopping { throw CancellationError() }
-            for node in nodes where node.process == nil { throw CommandFailure(description: node.startupFailureMessage) }
+            for node in nodes where node.process == nil {
+                throw CommandFailure(description: node.startupFailureMessage)
+            }
             guard ContinuousClock.now < deadline else {
                 throw CommandFailure(
                     description:
-                        "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'")
+                        "the cluster does not serve after a minute; see: conclave cluster status --data-dir '\(self.nodes[0].directory.path)'"
+                )
             }
             try await Task.sleep(for: Self.pollInterval)
         }
@@ -286,7 +323,8 @@ struct LocalCluster {
                 guard let outcome = nodes[index].takeExitOutcome() else { continue }
                 let name = "node \(nodes[index].number)"
                 switch outcome {
-                case .stopped: FileHandles.printToStandardError("\(name) was stopped, and stays so until the next start")
+                case .stopped:
+                    FileHandles.printToStandardError("\(name) was stopped, and stays so until the next start")
                 case .failed(let how) where nodes[index].hasServed:
                     FileHandles.printToStandardError("\(name) was ended \(how), and is started again")
                     try launch(index)
@@ -294,7 +332,9 @@ struct LocalCluster {
                 }
             }
             runner.restartIfCrashed()
-            guard nodes.contains(where: { $0.process != nil }) else { throw CommandFailure(description: "no node is left") }
+            guard nodes.contains(where: { $0.process != nil }) else {
+                throw CommandFailure(description: "no node is left")
+            }
             try await Task.sleep(for: Self.pollInterval)
         }
     }

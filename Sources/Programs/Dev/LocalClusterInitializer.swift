@@ -25,7 +25,8 @@ enum LocalClusterInitializer {
         if let accessKeyID { arguments += ["--access-key-id", accessKeyID] }
         let answer = try run(arguments, variables.union([EnvironmentVariables.secretAccessKey]))
         let members = try JSONReader.read(answer.bytes, secretMembers: ["secret_access_key"])
-        guard case .string(let id)? = members["access_key_id"], case .secret(let secret)? = members["secret_access_key"],
+        guard case .string(let id)? = members["access_key_id"],
+            case .secret(let secret)? = members["secret_access_key"],
             let account = members["account"]?.text
         else {
             preconditionFailure("`operator init` prints all three")
@@ -35,17 +36,22 @@ enum LocalClusterInitializer {
 
     private static func run(_ arguments: [String], _ variables: Set<String>) throws -> SecretBytes {
         var ends: [CInt] = [0, 0]
-        guard pipe(&ends) == 0 else { throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))") }
+        guard pipe(&ends) == 0 else {
+            throw CommandFailure(description: "cannot make a pipe: \(String(cString: strerror(errno)))")
+        }
         defer { close(ends[0]) }
         let process: pid_t
         do {
             defer { close(ends[1]) }
-            process = try ChildProcess.startConclave(arguments, variables: variables, output: ends[1], error: STDERR_FILENO)
+            process = try ChildProcess.startConclave(
+                arguments, variables: variables, output: ends[1], error: STDERR_FILENO)
         }
         var text = [UInt8](repeating: 0, count: outputByteCountMax)
         defer { text.withUnsafeMutableBytes { wipe($0) } }
         var count = 0
-        while case let more = text.withUnsafeMutableBytes({ read(ends[0], $0.baseAddress! + count, $0.count - count) }), more != 0 {
+        while case let more = text.withUnsafeMutableBytes({ read(ends[0], $0.baseAddress! + count, $0.count - count) }),
+            more != 0
+        {
             if more > 0 { count += more } else if errno != EINTR { break }
         }
         var status: CInt = 0

@@ -29,14 +29,19 @@ struct LocalNode: Sendable {
     /// The variables that are safe to inherit, because they cannot point a node at another node's files or addresses.
     private static let safeVariables = Set(
         [
-            "audit", "connections-max", "event-loops", "log-level", "requests-per-second-max", "reserve-free-bytes", "shutdown-grace-seconds",
+            "audit", "connections-max", "event-loops", "log-level", "requests-per-second-max", "reserve-free-bytes",
+            "shutdown-grace-seconds",
             "tls-names", "watchers-max",
         ].map(EnvironmentVariables.name))
 
     /// Returns the environment variables that a node inherits. Under `conclave dev` the environment may be meant for
     /// another node on this machine, so only safe ones pass; under the scripts in Cluster/ it is meant for these nodes.
     static func variables(exitsWithParent: Bool) -> Set<String> {
-        exitsWithParent ? safeVariables : Set(EnvironmentVariables.names).subtracting([EnvironmentVariables.secretAccessKey, EnvironmentVariables.joinToken])
+        exitsWithParent
+            ? safeVariables
+            : Set(EnvironmentVariables.names).subtracting([
+                EnvironmentVariables.secretAccessKey, EnvironmentVariables.joinToken,
+            ])
     }
 
     let number: Int
@@ -59,18 +64,23 @@ struct LocalNode: Sendable {
 
     // MARK: Addresses
 
-    func address(_ listener: Listener) throws(CommandFailure) -> String { try TextFile.read("\(folder)/\(listener.rawValue)").trimmed }
+    func address(_ listener: Listener) throws(CommandFailure) -> String {
+        try TextFile.read("\(folder)/\(listener.rawValue)").trimmed
+    }
 
     /// The node's saved ports, which it reuses if they are free.
     var ports: [Int] { Listener.allCases.compactMap(port) }
 
-    private func port(_ listener: Listener) -> Int? { (try? address(listener))?.split(separator: ":").last.flatMap { Int($0) } }
+    private func port(_ listener: Listener) -> Int? {
+        (try? address(listener))?.split(separator: ":").last.flatMap { Int($0) }
+    }
 
     /// Assigns the node's addresses, keeping the previous ones unless something else has taken them.
     func chooseAddresses(_ ports: inout LocalPorts) throws(CommandFailure) {
         for listener in Listener.allCases {
             if let port = port(listener), LocalPorts.reserve(port) { continue }
-            try TextFile.write("127.0.0.1:\(try ports.take(from: listener.firstPort))\n", to: "\(folder)/\(listener.rawValue)")
+            try TextFile.write(
+                "127.0.0.1:\(try ports.take(from: listener.firstPort))\n", to: "\(folder)/\(listener.rawValue)")
         }
     }
 
@@ -97,7 +107,8 @@ struct LocalNode: Sendable {
         else { return nil }
         let words = String(decoding: command, as: UTF8.self).split(separator: "\0").map { String($0) }
         let pathSuffix = "/" + directory.path.split(separator: "/").suffix(3).joined(separator: "/")
-        return words.contains { $0.hasSuffix(pathSuffix) || DataDirectory.isSameFile($0, directory.path) } ? process : nil
+        return words.contains { $0.hasSuffix(pathSuffix) || DataDirectory.isSameFile($0, directory.path) }
+            ? process : nil
     }
 
     /// Starts the node's process.
@@ -112,13 +123,16 @@ struct LocalNode: Sendable {
         // The node creates this file again once it serves.
         unlink(directory.addressFile)
         let log = open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
-        guard log >= 0 else { throw CommandFailure(description: "cannot open '\(logFile)': \(String(cString: strerror(errno)))") }
+        guard log >= 0 else {
+            throw CommandFailure(description: "cannot open '\(logFile)': \(String(cString: strerror(errno)))")
+        }
         defer { close(log) }
         logStart = lseek(log, 0, SEEK_END)
         let token = joinInfo.map { SecretBytes(EnvironmentVariables.joinToken + "=", $0.token, "\0") }
         tie = exitsWithParent ? try ParentDeathPipe() : nil
         let process = try ChildProcess.startConclave(
-            arguments, variables: Self.variables(exitsWithParent: exitsWithParent), entry: token, input: tie?.input, output: log, error: log)
+            arguments, variables: Self.variables(exitsWithParent: exitsWithParent), entry: token, input: tie?.input,
+            output: log, error: log)
         tie?.bind(process)
         child = process
         do {

@@ -23,7 +23,8 @@ struct LocalPorts {
         return port
     }
 
-    /// Keeps every other `conclave dev` from choosing `port` until this process ends, since a node binds its port only later.
+    /// Keeps every other `conclave dev` from choosing `port` until this process ends, since a node binds its port only
+    /// later.
     ///
     /// - Returns: Whether a node of this process can listen there now.
     static func reserve(_ port: Int) -> Bool {
@@ -64,7 +65,9 @@ struct LocalPorts {
         // Set SO_REUSEADDR as servers do, since closed connections hold a port for a minute.
         var yes: CInt = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
-        let status = withUnsafeBytes(of: address) { bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) }
+        let status = withUnsafeBytes(of: address) {
+            bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
+        }
         guard status == 0 else {
             close(descriptor)
             return nil

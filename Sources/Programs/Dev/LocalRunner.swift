@@ -48,13 +48,17 @@ struct LocalRunner {
     }
 
     private mutating func start() throws {
-        let log = try OwnedDescriptor(open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600), "open '\(logFile)'")
+        let log = try OwnedDescriptor(
+            open(logFile, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600), "open '\(logFile)'")
         defer { withExtendedLifetime(log) {} }
         tie = exitsWithParent ? try ParentDeathPipe() : nil
         // These variables would give the runner a different identity.
-        let environment = EnvironmentVariables.entries { !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix) }
+        let environment = EnvironmentVariables.entries {
+            !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix)
+        }
         let process = try ChildProcess.start(
-            try ChildProcess.executablePath(), arguments, environment: environment + [nil], input: tie?.input, output: log.rawValue, error: log.rawValue)
+            try ChildProcess.executablePath(), arguments, environment: environment + [nil], input: tie?.input,
+            output: log.rawValue, error: log.rawValue)
         tie?.bind(process)
         do { try TextFile.write("\(process)\n", to: processFile) } catch {
             // Without a pid file, the process could never be found again.

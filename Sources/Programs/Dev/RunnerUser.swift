@@ -20,8 +20,12 @@ struct RunnerUser {
     ///   of them, and only the accounts' home region can create keys.
     func provideKey(in file: String, others: [String], root: AccessCredentials?) async throws {
         if let key = Self.key(in: file), try await account(of: key) != nil { return }
-        guard let root, let account = try await account(of: root) else { throw ClientFailure("the file 'env' has no key that works") }
-        for key in others.compactMap(Self.key) where try await self.account(of: key) == account { return try Self.write(key, to: file) }
+        guard let root, let account = try await account(of: root) else {
+            throw ClientFailure("the file 'env' has no key that works")
+        }
+        for key in others.compactMap(Self.key) where try await self.account(of: key) == account {
+            return try Self.write(key, to: file)
+        }
         try await iam("CreateUser", as: root)
         try await iam("PutUserPolicy", [("PolicyName", "run-functions"), ("PolicyDocument", Self.policy)], as: root)
         // Delete an old key, since its secret is lost and a user can have at most two keys.
@@ -35,21 +39,29 @@ struct RunnerUser {
         try Self.write(AccessCredentials(accessKeyID: id, secret: secret), to: file)
     }
 
-    private static func key(in file: String) -> AccessCredentials? { try? ClientIdentity.profile("default", file: file).userCredentials() }
+    private static func key(in file: String) -> AccessCredentials? {
+        try? ClientIdentity.profile("default", file: file).userCredentials()
+    }
 
     private static func write(_ key: AccessCredentials, to file: String) throws {
-        let text = SecretBytes("[default]\naws_access_key_id = \(key.accessKeyID)\naws_secret_access_key = ", key.secret, "\n")
+        let text = SecretBytes(
+            "[default]\naws_access_key_id = \(key.accessKeyID)\naws_secret_access_key = ", key.secret, "\n")
         try PrivateFile.write(text.bytes, to: file)
     }
 
     /// Returns the key's account; nil if the cluster rejects the key.
     private func account(of key: AccessCredentials) async throws -> String? {
-        XMLAnswer(body: try await send("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).body).text("Account")
+        XMLAnswer(
+            body: try await send("sts", [("Action", "GetCallerIdentity"), ("Version", "2011-06-15")], as: key).body
+        ).text("Account")
     }
 
     @discardableResult
-    private func iam(_ action: String, _ form: [(name: String, value: String)] = [], as key: AccessCredentials) async throws -> XMLAnswer {
-        let answer = try await send("iam", form + [("Action", action), ("Version", "2010-05-08"), ("UserName", Self.name)], as: key)
+    private func iam(_ action: String, _ form: [(name: String, value: String)] = [], as key: AccessCredentials)
+        async throws -> XMLAnswer
+    {
+        let answer = try await send(
+            "iam", form + [("Action", action), ("Version", "2010-05-08"), ("UserName", Self.name)], as: key)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 || document.text("Code") == "EntityAlreadyExists" else {
             throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
@@ -57,7 +69,9 @@ struct RunnerUser {
         return document
     }
 
-    private func send(_ service: String, _ form: [(name: String, value: String)], as key: AccessCredentials) async throws -> ClientResponse {
+    private func send(_ service: String, _ form: [(name: String, value: String)], as key: AccessCredentials)
+        async throws -> ClientResponse
+    {
         let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile)
         // A connection that fails closes itself.
         let answer = try await connection.query(form, of: service, as: key, region: region)

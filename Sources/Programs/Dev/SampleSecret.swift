@@ -6,7 +6,9 @@ internal import JSON
 enum SampleSecret {
     static let name = "conclave/hello"
 
-    static func store(at endpoint: APIEndpoint, authoritiesFile: String, as credentials: AccessCredentials, region: String) async throws {
+    static func store(
+        at endpoint: APIEndpoint, authoritiesFile: String, as credentials: AccessCredentials, region: String
+    ) async throws {
         let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile)
         let result: Result<SecretsAnswer, ClientFailure>
         do throws(ClientFailure) {
@@ -19,6 +21,8 @@ enum SampleSecret {
         } catch { result = .failure(error) }
         await connection.close()
         let answer = try result.get()
-        guard answer.status == 200 else { throw ClientFailure(status: answer.status, code: answer.code, message: answer.message) }
+        guard answer.status == 200 else {
+            throw ClientFailure(status: answer.status, code: answer.code, message: answer.message)
+        }
     }
 }

@@ -22,15 +22,21 @@ enum Editor {
     static func edit(_ text: SecretBytes, suffix: String) throws -> SecretBytes {
         // Keep signals from ending this process while the file exists; only SIGKILL cannot be caught. Ctrl-C and Ctrl-\
         // belong to the editor.
-        let previousHandlers = [SIGINT, SIGQUIT].map { ($0, signal($0, SIG_IGN)) } + [SIGTERM, SIGHUP].map { ($0, signal($0) { Editor.forward($0) }) }
+        let previousHandlers =
+            [SIGINT, SIGQUIT].map { ($0, signal($0, SIG_IGN)) }
+            + [SIGTERM, SIGHUP].map { ($0, signal($0) { Editor.forward($0) }) }
         defer { for (number, handler) in previousHandlers { signal(number, handler) } }
         let directory = try makeDirectory()
         defer {
-            do { try FileManager.default.removeItem(atPath: directory) } catch { FileHandles.printToStandardError("Remove '\(directory)': it may hold the value.") }
+            do { try FileManager.default.removeItem(atPath: directory) } catch {
+                FileHandles.printToStandardError("Remove '\(directory)': it may hold the value.")
+            }
         }
         let path = "\(directory)/secret\(suffix)"
         let file = try OwnedDescriptor(open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600), "create '\(path)'")
-        guard text.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.rawValue) }) else { throw CommandFailure(attempt: "write '\(path)'") }
+        guard text.withUnsafeBytes({ FileHandles.writeUnchanged($0, to: file.rawValue) }) else {
+            throw CommandFailure(attempt: "write '\(path)'")
+        }
         withExtendedLifetime(file) {}
         try run(on: path)
         return try ValueInput.read(file: path)
@@ -42,26 +48,34 @@ enum Editor {
     }
 
     private static func makeDirectory() throws -> String {
-        for parent in [EnvironmentVariables.text("XDG_RUNTIME_DIR"), "/dev/shm", "/tmp"].compactMap({ $0 }) where linux_is_in_memory(parent) == 1 {
+        for parent in [EnvironmentVariables.text("XDG_RUNTIME_DIR"), "/dev/shm", "/tmp"].compactMap({ $0 })
+        where linux_is_in_memory(parent) == 1 {
             var template = Array("\(parent)/conclave.XXXXXX".utf8CString)
-            if let path = template.withUnsafeMutableBufferPointer({ $0.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) } }) {
+            if let path = template.withUnsafeMutableBufferPointer({
+                $0.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) }
+            }) {
                 return path
             }
         }
-        throw CommandFailure(description: "no writable directory in memory was found; set XDG_RUNTIME_DIR to a directory on a tmpfs")
+        throw CommandFailure(
+            description: "no writable directory in memory was found; set XDG_RUNTIME_DIR to a directory on a tmpfs")
     }
 
     /// Builds the shell command. As in git, the variable is interpreted by the shell. A simple command is run with
     /// `exec`, so that signals reach the editor.
     private static func command(_ editor: String) -> String {
         let program = String(editor.split(separator: " ").first ?? "")
-        guard !program.contains("="), !editor.contains(where: ";&|(\n".contains) else { return "trap : INT QUIT; \(editor)" }
+        guard !program.contains("="), !editor.contains(where: ";&|(\n".contains) else {
+            return "trap : INT QUIT; \(editor)"
+        }
         return "exec \(editor)\(isVim(program) ? vimOptions : "")"
     }
 
     /// Also detects Vim under another name, since `vi` and `editor` are often links to it.
     private static func isVim(_ program: String) -> Bool {
-        let candidates = program.contains("/") ? [program] : (EnvironmentVariables.text("PATH") ?? "").split(separator: ":").map { "\($0)/\(program)" }
+        let candidates =
+            program.contains("/")
+            ? [program] : (EnvironmentVariables.text("PATH") ?? "").split(separator: ":").map { "\($0)/\(program)" }
         let file = candidates.first { access($0, X_OK) == 0 }.flatMap { realpath($0, nil) }
         defer { free(file) }
         let names = [program, file.map { String(cString: $0) } ?? ""].compactMap { $0.split(separator: "/").last }
@@ -80,11 +94,13 @@ enum Editor {
         for number in [SIGINT, SIGQUIT, SIGPIPE] { sigaddset(&signals, number) }
         posix_spawnattr_setsigdefault(&attributes, &signals)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-        let words = ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
+        let words =
+            ["sh", "-c", "\(command(editor)) \(path.shellQuoted)"].map { (word: String) in strdup(word) } + [nil]
         defer { for word in words { free(word) } }
         var child = pid_t(0)
         var status = CInt(0)
-        errno = posix_spawn(&child, "/bin/sh", nil, &attributes, words, EnvironmentVariables.entries { _ in true } + [nil])
+        errno = posix_spawn(
+            &child, "/bin/sh", nil, &attributes, words, EnvironmentVariables.entries { _ in true } + [nil])
         guard errno == 0 else { throw CommandFailure(attempt: "run /bin/sh") }
         process.store(child, ordering: .relaxed)
         defer { process.store(0, ordering: .relaxed) }
@@ -93,7 +109,9 @@ enum Editor {
         }
         guard status != 0 else { return }
         // The lowest seven bits are the signal that ended it (wait(2)).
-        let ending = status & 0x7F == 0 ? "ended with status \(status >> 8 & 0xFF)" : "was ended by signal \(status & 0x7F)"
-        throw CommandFailure(description: "the editor '\(editor)' \(ending), so nothing was stored; EDITOR chooses the editor")
+        let ending =
+            status & 0x7F == 0 ? "ended with status \(status >> 8 & 0xFF)" : "was ended by signal \(status & 0x7F)"
+        throw CommandFailure(
+            description: "the editor '\(editor)' \(ending), so nothing was stored; EDITOR chooses the editor")
     }
 }

@@ -20,7 +20,9 @@ enum HiddenPrompt {
 
     static func ask(_ question: String) throws -> SecretBytes {
         var original = termios()
-        guard tcgetattr(STDIN_FILENO, &original) == 0 else { throw CommandFailure(attempt: "read the terminal's settings") }
+        guard tcgetattr(STDIN_FILENO, &original) == 0 else {
+            throw CommandFailure(attempt: "read the terminal's settings")
+        }
         var hidden = original
         cfmakeraw(&hidden)
         hidden.c_oflag = original.c_oflag
@@ -34,7 +36,9 @@ enum HiddenPrompt {
         // Discard even after a failure: the rest of a paste must not reach the shell.
         let hasMoreLines = discardPaste()
         let value = try typed.get()
-        guard !hasMoreLines else { throw CommandFailure(description: "the prompt takes one line; give a longer value with --file or a pipe") }
+        guard !hasMoreLines else {
+            throw CommandFailure(description: "the prompt takes one line; give a longer value with --file or a pipe")
+        }
         return value
     }
 
@@ -48,7 +52,8 @@ enum HiddenPrompt {
                 case Key.eraseLine?: count = 0
                 case Key.backspace?, Key.delete?: count = buffer[..<count].lastIndex { !UTF8.isContinuation($0) } ?? 0
                 case let byte? where byte < 0x20 && byte != UInt8(ascii: "\t"):
-                    throw CommandFailure(description: "the prompt takes no arrow or control keys; nothing was stored, so try again")
+                    throw CommandFailure(
+                        description: "the prompt takes no arrow or control keys; nothing was stored, so try again")
                 case let byte?:
                     guard count < buffer.count else { throw ValueInput.tooLong }
                     buffer[count] = byte
@@ -63,7 +68,9 @@ enum HiddenPrompt {
     private static func discardPaste() -> Bool {
         var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
         var hasText = false
-        while poll(&input, 1, pasteMilliseconds) > 0, let byte = nextByte() { hasText = hasText || !"\r\n".utf8.contains(byte) }
+        while poll(&input, 1, pasteMilliseconds) > 0, let byte = nextByte() {
+            hasText = hasText || !"\r\n".utf8.contains(byte)
+        }
         return hasText
     }
 

@@ -15,7 +15,9 @@ enum NameTree {
             let group = folder.map { folder in rest.prefix { $0.hasPrefix(folder) } } ?? rest.prefix(1)
             rest = rest.dropFirst(group.count)
             // A name that ends with a slash is "." in its folder.
-            text += (indent.map { $0 + (rest.isEmpty ? "└── " : "├── ") } ?? "") + (folder ?? (first.isEmpty ? "." : first)) + "\n"
+            text +=
+                (indent.map { $0 + (rest.isEmpty ? "└── " : "├── ") } ?? "") + (folder ?? (first.isEmpty ? "." : first))
+                + "\n"
             guard let folder else { continue }
             let deeper = indent.map { $0 + (rest.isEmpty ? "    " : "│   ") } ?? ""
             draw(group.map { $0.dropFirst(folder.count) }[...], indent: deeper, into: &text)

@@ -4,7 +4,8 @@ package import ArgumentParser
 package enum SecretCommands {
     package static var all: [any ParsableCommand.Type] {
         [
-            SecretGet.self, SecretSet.self, SecretEdit.self, SecretList.self, SecretHistory.self, SecretRollback.self, SecretDelete.self,
+            SecretGet.self, SecretSet.self, SecretEdit.self, SecretList.self, SecretHistory.self, SecretRollback.self,
+            SecretDelete.self,
             SecretRestore.self, SecretWatchCommand.self,
         ]
     }

@@ -26,11 +26,17 @@ struct SecretDelete: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let days = try recoveryDays.map { try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.number(in: 7...30)) }
+        let days = try recoveryDays.map {
+            try RawSetting(text: $0, origin: "--recovery-days").parse(SettingParser.number(in: 7...30))
+        }
         var secret = try SingleSecretClient(self.secret, options)
         if force { try await confirm(&secret) }
         let answer = try await secret.call("DeleteSecret") { json in
-            if force { json.member("ForceDeleteWithoutRecovery", true) } else { json.member("RecoveryWindowInDays", Int64(days ?? 30)) }
+            if force {
+                json.member("ForceDeleteWithoutRecovery", true)
+            } else {
+                json.member("RecoveryWindowInDays", Int64(days ?? 30))
+            }
         }
         let outcome = SecretOutcome(answer)
         let recovery = ". Until \(outcome.deletionDate ?? ""), 'conclave secret restore \(outcome.name)' brings it back"
@@ -41,14 +47,21 @@ struct SecretDelete: AsyncParsableCommand {
         // A forced deletion succeeds even for a mistyped name, so look the secret up first. A denied lookup is ignored,
         // since permission to delete must be enough.
         let description = try await secret.send("DescribeSecret")
-        if description.code != SingleSecretClient.denied { secret.id = SecretOutcome(try await secret.accept(description)).arn }
+        if description.code != SingleSecretClient.denied {
+            secret.id = SecretOutcome(try await secret.accept(description)).arn
+        }
         var isConfirmed = false
         try confirmation.run(typing: self.secret, options.format) { isAccepted in
             isConfirmed = isAccepted
-            if !isAccepted { FileHandles.printToStandardError("With --force, \(secret.id) and all its versions are deleted without recovery.") }
+            if !isAccepted {
+                FileHandles.printToStandardError(
+                    "With --force, \(secret.id) and all its versions are deleted without recovery.")
+            }
         }
         guard !isConfirmed else { return }
-        if options.format == .json { FileHandles.printToStandardError("Nothing was changed. To do it, run this again with --accept-data-loss.") }
+        if options.format == .json {
+            FileHandles.printToStandardError("Nothing was changed. To do it, run this again with --accept-data-loss.")
+        }
         throw ExitCode.failure
     }
 }
@@ -56,7 +69,9 @@ struct SecretDelete: AsyncParsableCommand {
 struct SecretRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Bring back a deleted secret.",
-        discussion: "'conclave secret list --deleted' shows which secrets can be restored.\n\nExample:\n  conclave secret restore prod/old-key")
+        discussion:
+            "'conclave secret list --deleted' shows which secrets can be restored.\n\nExample:\n  conclave secret restore prod/old-key"
+    )
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretNameWithDeleted)
     var secret: String

@@ -26,7 +26,9 @@ struct SecretEdit: AsyncParsableCommand {
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
         let old = try await secret.read(ValueReference(id: secret.id))
-        guard old.value.isText else { throw CommandFailure(description: "'\(old.name)' is binary; replace it with 'conclave secret set --file'") }
+        guard old.value.isText else {
+            throw CommandFailure(description: "'\(old.name)' is binary; replace it with 'conclave secret set --file'")
+        }
         // The node would close an idle connection, and the editor must not inherit it.
         await secret.client.close()
         let new = try Self.edited(old.value.bytes)
@@ -47,20 +49,29 @@ struct SecretEdit: AsyncParsableCommand {
             text = try Editor.edit(text, suffix: isJSON ? ".json" : ".txt")
             // Remove the trailing newline that editors add.
             if text.endsWithLineBreak, !old.endsWithLineBreak {
-                text = text.prefix(text.count - (text.withUnsafeBytes { $0.suffix(2).elementsEqual("\r\n".utf8) } ? 2 : 1))
+                text = text.prefix(
+                    text.count - (text.withUnsafeBytes { $0.suffix(2).elementsEqual("\r\n".utf8) } ? 2 : 1))
             }
             guard text.count > 0 else { throw CommandFailure(description: "the file is empty, so nothing was stored") }
-            guard let problem = validationError(in: text, wasJSON: isJSON) else { return FetchedSecretValue(isText: true, bytes: text) }
-            guard isatty(STDIN_FILENO) == 1 else { throw CommandFailure(description: "\(problem), so nothing was stored") }
+            guard let problem = validationError(in: text, wasJSON: isJSON) else {
+                return FetchedSecretValue(isText: true, bytes: text)
+            }
+            guard isatty(STDIN_FILENO) == 1 else {
+                throw CommandFailure(description: "\(problem), so nothing was stored")
+            }
             _ = FileHandles.write("Not stored: \(problem). Edit it again? [Y/n] ", to: STDERR_FILENO)
-            guard let answer = readLine()?.trimmed.lowercased(), ["", "y", "yes"].contains(answer) else { throw ExitCode.failure }
+            guard let answer = readLine()?.trimmed.lowercased(), ["", "y", "yes"].contains(answer) else {
+                throw ExitCode.failure
+            }
         }
     }
 
     private static func validationError(in text: SecretBytes, wasJSON: Bool) -> String? {
         guard text.isUTF8 else { return "the text is not UTF-8" }
         guard wasJSON, SecretObject(text) == nil else { return nil }
-        do throws(JSONError) { _ = try JSONReader.readSecret(text.bytes) } catch { return "the value is no longer JSON (\(error))" }
+        do throws(JSONError) { _ = try JSONReader.readSecret(text.bytes) } catch {
+            return "the value is no longer JSON (\(error))"
+        }
         return "the value is no longer a JSON object"
     }
 
@@ -68,7 +79,9 @@ struct SecretEdit: AsyncParsableCommand {
     /// value is written as a draft and then made current.
     ///
     /// - Returns: The ID of the new version.
-    private static func replace(_ old: FetchedVersion, with value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> String {
+    private static func replace(
+        _ old: FetchedVersion, with value: FetchedSecretValue, in secret: inout SingleSecretClient
+    ) async throws -> String {
         // A no-op move, which detects a missing permission or an earlier conflict before a draft exists.
         try await makeCurrent(old.versionID, after: old, in: &secret)
         let version = UUID().uuidString.lowercased()
@@ -87,10 +100,15 @@ struct SecretEdit: AsyncParsableCommand {
         return version
     }
 
-    private static func makeCurrent(_ version: String, after old: FetchedVersion, in secret: inout SingleSecretClient) async throws {
+    private static func makeCurrent(_ version: String, after old: FetchedVersion, in secret: inout SingleSecretClient)
+        async throws
+    {
         let answer = try await secret.moveCurrent(from: old.versionID, to: version)
-        if answer.code == "InvalidParameterException", try await secret.read(ValueReference(id: old.arn)).versionID != old.versionID {
-            throw CommandFailure(description: "'\(old.name)' was changed while you edited it, and keeps that change; edit it again")
+        if answer.code == "InvalidParameterException",
+            try await secret.read(ValueReference(id: old.arn)).versionID != old.versionID
+        {
+            throw CommandFailure(
+                description: "'\(old.name)' was changed while you edited it, and keeps that change; edit it again")
         }
         _ = try await secret.accept(answer)
     }

@@ -16,7 +16,9 @@ struct SecretGet: AsyncParsableCommand {
               conclave secret get 'prod/db#password'
             """)
 
-    @Argument(help: "Name or ARN of the secret; NAME#member for one member; ssm:NAME for a parameter.", completion: .secretName)
+    @Argument(
+        help: "Name or ARN of the secret; NAME#member for one member; ssm:NAME for a parameter.",
+        completion: .secretName)
     var secret: String
 
     @Option(help: "Read the version with this label. (default: AWSCURRENT)")
@@ -40,7 +42,9 @@ struct SecretGet: AsyncParsableCommand {
         NIOSingletons.groupLoopCountSuggestion = 1
         var secret = try SingleSecretClient(of: reference, options)
         let reading = try await secret.read(reference)
-        let value = try reference.member.map { FetchedSecretValue(isText: true, bytes: try reading.member($0)) } ?? reading.value
+        let value =
+            try reference.member.map { FetchedSecretValue(isText: true, bytes: try reading.member($0)) }
+            ?? reading.value
         if options.format == .json { return FileHandles.print(Self.json(of: value, in: reading)) }
         try Self.print(value.bytes)
     }
@@ -58,7 +62,11 @@ struct SecretGet: AsyncParsableCommand {
         writer.object { json in
             json.member("arn", reading.arn)
             json.member("name", reading.name)
-            if value.isText { json.member("value", secretText: value.bytes) } else { json.member("value_base64", base64: value.bytes) }
+            if value.isText {
+                json.member("value", secretText: value.bytes)
+            } else {
+                json.member("value_base64", base64: value.bytes)
+            }
             json.member("version_id", reading.versionID)
         }
         let buffer = writer.finish()

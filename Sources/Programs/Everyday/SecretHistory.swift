@@ -21,7 +21,9 @@ struct SecretHistory: AsyncParsableCommand {
             labels = entry.list("VersionStages").compactMap(\.text)
         }
 
-        var cells: [String] { [versionId, created ?? "-", labels.isEmpty ? "-" : labels.joined(separator: ","), createdBy ?? "-"] }
+        var cells: [String] {
+            [versionId, created ?? "-", labels.isEmpty ? "-" : labels.joined(separator: ","), createdBy ?? "-"]
+        }
     }
 
     @Argument(help: "Name or ARN of the secret.", completion: .secretNameWithDeleted)
@@ -45,6 +47,7 @@ struct SecretHistory: AsyncParsableCommand {
         } while token != nil
         // The cluster lists versions oldest first.
         versions.reverse()
-        options.show(["versions": versions], TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells)))
+        options.show(
+            ["versions": versions], TextTable.text(["VERSION", "CREATED", "LABELS", "BY"], versions.map(\.cells)))
     }
 }

@@ -28,18 +28,27 @@ struct SecretRollback: AsyncParsableCommand {
         let description = try await secret.call("DescribeSecret")
         var outcome = SecretOutcome(description)
         guard let current = Self.version(labelled: VersionPlan.currentLabel, in: description) else {
-            throw CommandFailure(description: "'\(outcome.name)' has no value yet; store one with 'conclave secret set'")
+            throw CommandFailure(
+                description: "'\(outcome.name)' has no value yet; store one with 'conclave secret set'")
         }
-        guard let target = Self.version(labelled: to, in: description) ?? (Self.versionIDLengths.contains(to.unicodeScalars.count) ? to : nil) else {
-            throw CommandFailure(description: "'\(outcome.name)' has no version '\(to)'; 'conclave secret history' lists its versions")
+        guard
+            let target = Self.version(labelled: to, in: description)
+                ?? (Self.versionIDLengths.contains(to.unicodeScalars.count) ? to : nil)
+        else {
+            throw CommandFailure(
+                description: "'\(outcome.name)' has no version '\(to)'; 'conclave secret history' lists its versions")
         }
         outcome.versionId = target
         outcome.changed = target != current
-        guard target != current else { return options.show(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n") }
+        guard target != current else {
+            return options.show(outcome, "\(outcome.name) is at version \(target.asOneLine) already.\n")
+        }
         _ = try await secret.accept(try await secret.moveCurrent(from: current, to: target))
         options.show(outcome, "Rolled \(outcome.name) back to version \(target.asOneLine).\n")
         if case .bool(true)? = description["RotationEnabled"] {
-            FileHandles.printToStandardError("The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works.")
+            FileHandles.printToStandardError(
+                "The secret is rotated, and a rollback changes no password in its database; check that the earlier one still works."
+            )
         }
     }
 

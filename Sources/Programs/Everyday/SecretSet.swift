@@ -42,12 +42,14 @@ struct SecretSet: AsyncParsableCommand {
     func validate() throws {
         guard unexpected.isEmpty else {
             throw ValidationError(
-                "unknown option or extra argument; the value is never an argument, so give it on standard input, at the prompt, or with --file")
+                "unknown option or extra argument; the value is never an argument, so give it on standard input, at the prompt, or with --file"
+            )
         }
         // Other tools accept NAME=VALUE. Here that is a valid name, which would expose the value in every listing and
         // in the audit trail.
         guard !secret.contains("=") || generate || file ?? "-" != "-" || isatty(STDIN_FILENO) == 0 else {
-            throw ValidationError("the value is never an argument, so give the name alone; for a name with '=', use a pipe or --file")
+            throw ValidationError(
+                "the value is never an argument, so give the name alone; for a name with '=', use a pipe or --file")
         }
         guard file == nil || !generate else { throw ValidationError("give either --file or --generate") }
         guard length == nil || generate else { throw ValidationError("--length needs --generate") }
@@ -56,22 +58,30 @@ struct SecretSet: AsyncParsableCommand {
     func run() async throws {
         var secret = try SingleSecretClient(self.secret, options)
         let bytes = try input()
-        guard bytes.count > 0 else { throw CommandFailure(description: "the value is empty, and a secret needs at least one byte") }
-        let (answer, isNew) = try await Self.store(FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
+        guard bytes.count > 0 else {
+            throw CommandFailure(description: "the value is empty, and a secret needs at least one byte")
+        }
+        let (answer, isNew) = try await Self.store(
+            FetchedSecretValue(isText: !binary && bytes.isUTF8, bytes: bytes), in: &secret)
         var outcome = SecretOutcome(try await secret.accept(answer))
         outcome.created = isNew
         options.show(outcome, "\(isNew ? "Created" : "Updated") \(outcome.name), version \(outcome.versionId ?? "").\n")
         guard !binary, Self.looksEchoed(bytes) else { return }
         if let file, file != "-" {
-            FileHandles.printToStandardError("The file '\(file.asOneLine)' ends with a line break, which is stored too.")
+            FileHandles.printToStandardError(
+                "The file '\(file.asOneLine)' ends with a line break, which is stored too.")
         } else {
-            FileHandles.printToStandardError("The value ends with a line break, which is stored too. To leave it out, use printf %s instead of echo.")
+            FileHandles.printToStandardError(
+                "The value ends with a line break, which is stored too. To leave it out, use printf %s instead of echo."
+            )
         }
     }
 
     private func input() throws -> SecretBytes {
         if generate {
-            let count = try length.map { try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096)) }
+            let count = try length.map {
+                try RawSetting(text: $0, origin: "--length").parse(SettingParser.number(in: 1...4_096))
+            }
             return ValueInput.generate(length: count ?? Self.lengthDefault)
         }
         if let file, file != "-" { return try ValueInput.read(file: file) }
@@ -80,11 +90,15 @@ struct SecretSet: AsyncParsableCommand {
     }
 
     /// Updates or creates the secret. The caller needs permission only for the operation that ends up being used.
-    private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (answer: SecretsAnswer, isNew: Bool) {
+    private static func store(_ value: FetchedSecretValue, in secret: inout SingleSecretClient) async throws -> (
+        answer: SecretsAnswer, isNew: Bool
+    ) {
         let name = secret.id
         let version = UUID().uuidString.lowercased()
         let update = try await secret.send("PutSecretValue") { $0.members(of: value, version: version) }
-        guard update.code == SingleSecretClient.notFound || update.code == SingleSecretClient.denied, !name.hasPrefix("arn:") else { return (update, false) }
+        guard update.code == SingleSecretClient.notFound || update.code == SingleSecretClient.denied,
+            !name.hasPrefix("arn:")
+        else { return (update, false) }
         let creation = try await secret.client.call("CreateSecret") { json in
             json.member("Name", name)
             json.members(of: value, version: version)

@@ -15,20 +15,27 @@ struct SingleSecretClient {
     /// - Throws: `ValidationError` for a reference to a member, a version or a parameter, which only `get` accepts.
     init(_ id: String, _ options: ClientOptions) throws {
         let reference = try RawSetting(text: id, origin: "SECRET").parse(ValueReference.parse)
-        guard reference.source.kind == .secret else { throw ValidationError("this command takes only secrets; for a parameter, use 'aws ssm'") }
+        guard reference.source.kind == .secret else {
+            throw ValidationError("this command takes only secrets; for a parameter, use 'aws ssm'")
+        }
         guard reference == ValueReference(id: id) else {
-            throw ValidationError("this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'")
+            throw ValidationError(
+                "this command takes the name or ARN of a whole secret; to change one member, use 'conclave secret edit NAME'"
+            )
         }
         self.id = id
         client = try options.client()
     }
 
-    init(of reference: ValueReference, _ options: ClientOptions) throws { 
-    id = reference.source.id
-    client = try options.client() }
+    init(of reference: ValueReference, _ options: ClientOptions) throws {
+        id = reference.source.id
+        client = try options.client()
+    }
 
     /// Sends a request for the secret. An error response is returned, not thrown.
-    mutating func send(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws -> SecretsAnswer {
+    mutating func send(_ operation: String, _ write: (inout JSONWriter) -> Void = { _ in }) async throws
+        -> SecretsAnswer
+    {
         try await client.call(operation) { [id] json in
             json.member("SecretId", id)
             write(&json)
@@ -41,13 +48,16 @@ struct SingleSecretClient {
     }
 
     mutating func accept(_ answer: SecretsAnswer) async throws -> JSONValue {
-        do throws(ClientFailure) { return try answer.accepted() } catch { throw await explained(error.withContext("'\(id)'")) }
+        do throws(ClientFailure) { return try answer.accepted() } catch {
+            throw await explained(error.withContext("'\(id)'"))
+        }
     }
 
     mutating func read(_ reference: ValueReference) async throws -> FetchedVersion {
         let readings = try await client.read([reference])
         do throws(ClientFailure) { return try readings.version(of: reference) } catch {
-            throw reference.source.kind == .secret ? await explained(error) : CommandFailure(description: error.description)
+            throw reference.source.kind == .secret
+                ? await explained(error) : CommandFailure(description: error.description)
         }
     }
 
@@ -66,7 +76,9 @@ struct SingleSecretClient {
             return CommandFailure(description: "\(failure)\n'conclave secret restore \(id)' brings it back.")
         }
         // A caller whose access is limited to certain names gets AccessDeniedException for a mistyped one.
-        guard failure.code == Self.notFound || failure.code == Self.denied else { return CommandFailure(description: failure.description) }
+        guard failure.code == Self.notFound || failure.code == Self.denied else {
+            return CommandFailure(description: failure.description)
+        }
         let suggestion = await client.suggestion(for: id)
         return CommandFailure(description: failure.description + (suggestion.map { "\n\($0)" } ?? ""))
     }
@@ -81,13 +93,15 @@ struct SecretOutcome: Encodable {
     var changed: Bool?
     var deletionDate: String?
 
-    init(name: String, arn: String, versionId: String?) { 
-    self.name = name
-    self.arn = arn
-    self.versionId = versionId }
+    init(name: String, arn: String, versionId: String?) {
+        self.name = name
+        self.arn = arn
+        self.versionId = versionId
+    }
 
     init(_ answer: JSONValue) {
-        self.init(name: answer["Name"]?.text ?? "", arn: answer["ARN"]?.text ?? "", versionId: answer["VersionId"]?.text)
+        self.init(
+            name: answer["Name"]?.text ?? "", arn: answer["ARN"]?.text ?? "", versionId: answer["VersionId"]?.text)
         deletionDate = answer.time("DeletionDate")
     }
 }

@@ -37,22 +37,34 @@ enum ValueInput {
         return buffer.prefix(count)
     }
 
-    static var tooLong: CommandFailure { CommandFailure(description: "a secret holds at most \(byteCountMax) bytes; nothing was stored") }
+    static var tooLong: CommandFailure {
+        CommandFailure(description: "a secret holds at most \(byteCountMax) bytes; nothing was stored")
+    }
 }
 
 extension SecretBytes {
-    var isUTF8: Bool { withUnsafeBytes { !transcode($0.makeIterator(), from: UTF8.self, to: UTF32.self, stoppingOnError: true) { _ in } } }
+    var isUTF8: Bool {
+        withUnsafeBytes {
+            !transcode($0.makeIterator(), from: UTF8.self, to: UTF32.self, stoppingOnError: true) { _ in }
+        }
+    }
 
     var endsWithLineBreak: Bool { withUnsafeBytes { $0.last == UInt8(ascii: "\n") } }
 
-    func prefix(_ count: Int) -> SecretBytes { withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(count))) } }
+    func prefix(_ count: Int) -> SecretBytes {
+        withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.prefix(count))) }
+    }
 }
 
 extension JSONWriter {
     /// Writes the value and its version ID, which makes the request idempotent.
     mutating func members(of value: FetchedSecretValue, version: String) {
         member("ClientRequestToken", version)
-        if value.isText { member("SecretString", secretText: value.bytes) } else { member("SecretBinary", base64: value.bytes) }
+        if value.isText {
+            member("SecretString", secretText: value.bytes)
+        } else {
+            member("SecretBinary", base64: value.bytes)
+        }
     }
 }
 

@@ -15,9 +15,10 @@ struct AWSSource: ImportSource {
     private var pageToken: String?
     private var isLastPage = false
 
-    init(_ client: SecretsClient, includesHistory: Bool) { 
-    self.client = client
-    self.includesHistory = includesHistory }
+    init(_ client: SecretsClient, includesHistory: Bool) {
+        self.client = client
+        self.includesHistory = includesHistory
+    }
 
     mutating func next() async throws(ClientFailure) -> ImportItem? {
         while page.isEmpty {
@@ -25,7 +26,9 @@ struct AWSSource: ImportSource {
             try await fetchNextPage()
         }
         let secret = page.removeFirst()
-        guard let name = secret["Name"]?.text else { throw ClientFailure("\(client.url) lists a secret without a name") }
+        guard let name = secret["Name"]?.text else {
+            throw ClientFailure("\(client.url) lists a secret without a name")
+        }
         return ImportItem(name: name, try await read(secret, id: secret["ARN"]?.text ?? name))
     }
 
@@ -43,8 +46,11 @@ struct AWSSource: ImportSource {
         isLastPage = pageToken == nil
     }
 
-    private mutating func read(_ secret: JSONValue, id: String) async throws(ClientFailure) -> Result<ImportedSecret, InvalidValue> {
-        var imported = ImportedSecret(description: secret["Description"]?.text, tags: Self.tags(secret["Tags"]), versions: [])
+    private mutating func read(_ secret: JSONValue, id: String) async throws(ClientFailure) -> Result<
+        ImportedSecret, InvalidValue
+    > {
+        var imported = ImportedSecret(
+            description: secret["Description"]?.text, tags: Self.tags(secret["Tags"]), versions: [])
         var versions = Self.versions(secret["SecretVersionsToStages"])
         if includesHistory {
             switch try await client.versions(of: id) {
@@ -57,7 +63,9 @@ struct AWSSource: ImportSource {
                 json.member("SecretId", id)
                 json.member("VersionId", version)
             }
-            guard answer.status == 200, let value = answer.value else { return .failure(InvalidValue("cannot be read there: \(answer.refusal)")) }
+            guard answer.status == 200, let value = answer.value else {
+                return .failure(InvalidValue("cannot be read there: \(answer.refusal)"))
+            }
             let read = ImportedSecret.Version(id: version, labels: labels, value: value)
             if labels.isEmpty { imported.history.append(read) } else { imported.versions.append(read) }
         }

@@ -21,8 +21,10 @@ enum EncryptedText {
 
     /// The prefixes of individually encrypted values, in files whose variable names are readable.
     private static let valuePrefixes: [(beginning: String, tool: String)] = [
-        ("ENC[AES256_GCM,", "sops"), ("encrypted:", "dotenvx"), ("!vault |", "Ansible Vault"), ("EJ[1:", "EJSON"), ("ENC[PKCS7,", "hiera-eyaml"),
-        ("ENC[GPG,", "hiera-eyaml"), ("ENC(", "Jasypt"), ("{cipher}", "Spring Cloud Config"), ("vault:v1:", "Vault's transit engine"),
+        ("ENC[AES256_GCM,", "sops"), ("encrypted:", "dotenvx"), ("!vault |", "Ansible Vault"), ("EJ[1:", "EJSON"),
+        ("ENC[PKCS7,", "hiera-eyaml"),
+        ("ENC[GPG,", "hiera-eyaml"), ("ENC(", "Jasypt"), ("{cipher}", "Spring Cloud Config"),
+        ("vault:v1:", "Vault's transit engine"),
     ]
 
     /// - Parameter bytes: The file's content, which may be binary.
@@ -31,12 +33,16 @@ enum EncryptedText {
         var found = filePrefixes.first { text.begins(with: $0.beginning) }.map { (tool: $0.tool, command: $0.command) }
         if isPGPPacket(bytes) { found = ("PGP", "gpg --decrypt") }
         if hasSOPSChecksum(text) { found = ("sops", sopsPipe(format)) }
-        return found.map { InvalidValue("is still encrypted, by \($0.tool); decrypt it with '\($0.command)', or, \(advice)") }
+        return found.map {
+            InvalidValue("is still encrypted, by \($0.tool); decrypt it with '\($0.command)', or, \(advice)")
+        }
     }
 
     static func encryptionError(forValue bytes: UnsafeRawBufferPointer) -> InvalidValue? {
         let text = bytes[...]
-        let tool = valuePrefixes.first { text.begins(with: $0.beginning) }?.tool ?? filePrefixes.first { text.begins(with: $0.beginning) }?.tool
+        let tool =
+            valuePrefixes.first { text.begins(with: $0.beginning) }?.tool
+            ?? filePrefixes.first { text.begins(with: $0.beginning) }?.tool
         return tool.map { InvalidValue("is still encrypted, by \($0); decrypt it first, or, \(advice)") }
     }
 

@@ -51,7 +51,8 @@ package struct ImportCommands: AsyncParsableCommand {
         private func cluster() async throws -> SecretsClient {
             let settings = try ClientSettings(try identity.source())
             let connection = RetryingConnection(endpoint: settings.endpoint, authoritiesFile: settings.authoritiesFile)
-            return SecretsClient(connection, region: settings.region, credentials: try await RenewingCredentials(settings))
+            return SecretsClient(
+                connection, region: settings.region, credentials: try await RenewingCredentials(settings))
         }
 
         /// - Parameter importNext: Imports one item; returns nil when none is left.
@@ -73,18 +74,25 @@ package struct ImportCommands: AsyncParsableCommand {
             if !report.isInSync { throw ExitCode.failure }
         }
 
-        private func show(_ report: ImportReport) { FileHandles.print(format == .json ? JSONText.line(report) : report.text) }
+        private func show(_ report: ImportReport) {
+            FileHandles.print(format == .json ? JSONText.line(report) : report.text)
+        }
     }
 
     struct FromAWS: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "aws", abstract: "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
+            commandName: "aws",
+            abstract:
+                "Import all secrets or parameters of an account and region, with versions, labels, tags and descriptions.",
             discussion: """
                 Example:
                   conclave import aws --from-endpoint-url https://secretsmanager.us-east-1.amazonaws.com --from-region us-east-1 --from-profile old --dry-run
                 """)
 
-        @Option(help: "The source: https://secretsmanager.REGION.amazonaws.com (ssm.REGION... with --parameters), or another cluster.")
+        @Option(
+            help:
+                "The source: https://secretsmanager.REGION.amazonaws.com (ssm.REGION... with --parameters), or another cluster."
+        )
         var fromEndpointUrl: String
         @Option(help: "Their region.")
         var fromRegion: String
@@ -102,20 +110,26 @@ package struct ImportCommands: AsyncParsableCommand {
         /// mistake.
         func validate() throws {
             guard fromEndpointUrl.contains(".amazonaws.com") else { return }
-            if !parameters, fromEndpointUrl.hasPrefix("https://ssm.") { throw ValidationError("that source has parameters; add --parameters") }
+            if !parameters, fromEndpointUrl.hasPrefix("https://ssm.") {
+                throw ValidationError("that source has parameters; add --parameters")
+            }
             if parameters, fromEndpointUrl.hasPrefix("https://secretsmanager.") {
-                throw ValidationError("that source has no parameters; give --from-endpoint-url https://ssm.REGION.amazonaws.com")
+                throw ValidationError(
+                    "that source has no parameters; give --from-endpoint-url https://ssm.REGION.amazonaws.com")
             }
         }
 
         func run() async throws {
             let endpoint = try RawSetting(text: fromEndpointUrl, origin: "--from-endpoint-url").parse(APIEndpoint.parse)
             let region = try RawSetting(text: fromRegion, origin: "--from-region").parse(ClientSettings.region)
-            let identity = try ClientIdentity(ClientSettingsSource(flags: ["profile": fromProfile], variable: EnvironmentVariables.text))
-            let settings = ClientSettings(endpoint: endpoint, region: region, authoritiesFile: fromCaBundle, identity: identity)
+            let identity = try ClientIdentity(
+                ClientSettingsSource(flags: ["profile": fromProfile], variable: EnvironmentVariables.text))
+            let settings = ClientSettings(
+                endpoint: endpoint, region: region, authoritiesFile: fromCaBundle, identity: identity)
             let credentials = try await RenewingCredentials(settings)
             let tls = ClientTLS(authorities: fromCaBundle, advice: "give its authority with --from-ca-bundle")
-            let source = SecretsClient(RetryingConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
+            let source = SecretsClient(
+                RetryingConnection(endpoint: endpoint, tls: tls), region: region, credentials: credentials)
             if parameters { return try await target.importAll(parameters: ParameterSource(source)) }
             try await target.importAll(AWSSource(source, includesHistory: history))
         }
@@ -133,7 +147,10 @@ package struct ImportCommands: AsyncParsableCommand {
 
         @Option(help: "Where Vault is: https://HOST:PORT, with a path if it has one. (or VAULT_ADDR)")
         var fromAddress: String?
-        @Option(help: "PEM file or folder of the authorities to trust there. (or VAULT_CACERT, VAULT_CAPATH; default: those of the system)")
+        @Option(
+            help:
+                "PEM file or folder of the authorities to trust there. (or VAULT_CACERT, VAULT_CAPATH; default: those of the system)"
+        )
         var fromCaBundle: String?
         @Option(help: "Vault's namespace. (or VAULT_NAMESPACE)")
         var fromNamespace: String?
@@ -153,16 +170,25 @@ package struct ImportCommands: AsyncParsableCommand {
                     ?? EnvironmentVariables.text("VAULT_ADDR").map({ RawSetting(text: $0, origin: "VAULT_ADDR") })
             else { throw CommandFailure(description: "no Vault address: give --from-address, or VAULT_ADDR") }
             guard !address.text.trimmed.lowercased().hasPrefix("http://") else {
-                throw CommandFailure(description: "'\(address.text)' (\(address.origin)) is without TLS, over which no secret is read; give https://")
+                throw CommandFailure(
+                    description:
+                        "'\(address.text)' (\(address.origin)) is without TLS, over which no secret is read; give https://"
+                )
             }
             let vault = VaultClient(
-                at: try address.parse(VaultAddress.read), tls: try VaultClient.tls(authorities: fromCaBundle, variable: EnvironmentVariables.text),
+                at: try address.parse(VaultAddress.read),
+                tls: try VaultClient.tls(authorities: fromCaBundle, variable: EnvironmentVariables.text),
                 token: try Self.token(), namespace: fromNamespace ?? EnvironmentVariables.text("VAULT_NAMESPACE"))
-            try await target.importAll(VaultSource(vault, mount: Self.path(mount), folder: Self.path(folder), prefix: prefix, includesHistory: history))
+            try await target.importAll(
+                VaultSource(
+                    vault, mount: Self.path(mount), folder: Self.path(folder), prefix: prefix, includesHistory: history)
+            )
         }
 
         private static func token() throws -> String {
-            if let token = EnvironmentVariables.text("VAULT_TOKEN") { return try RawSetting(text: token, origin: "VAULT_TOKEN").readToken() }
+            if let token = EnvironmentVariables.text("VAULT_TOKEN") {
+                return try RawSetting(text: token, origin: "VAULT_TOKEN").readToken()
+            }
             guard let home = EnvironmentVariables.text("HOME"), PrivateFile.exists(home + "/.vault-token") else {
                 throw CommandFailure(description: "no token for Vault: set VAULT_TOKEN, or run 'vault login'")
             }
@@ -205,9 +231,11 @@ package struct ImportCommands: AsyncParsableCommand {
         @OptionGroup var target: Target
 
         func run() async throws {
-            let entries = EnvironmentReader.read(try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
+            let entries = EnvironmentReader.read(
+                try file.read(as: .env), dialect: dialect, allowsEncrypted: file.allowEncrypted)
             for warning in entries.compactMap(\.warning) { FileHandles.printToStandardError("Warning: " + warning) }
-            try await target.importAll(ImportedFile(entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
+            try await target.importAll(
+                ImportedFile(entries.map { ImportItem($0, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) }))
         }
     }
 
@@ -227,7 +255,9 @@ package struct ImportCommands: AsyncParsableCommand {
         func run() async throws {
             let text = try file.read(as: .json)
             let items: [ImportItem]
-            do throws(InvalidValue) { items = try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted) } catch {
+            do throws(InvalidValue) {
+                items = try JSONSecrets.read(text, prefix: file.prefix, allowsEncrypted: file.allowEncrypted)
+            } catch {
                 throw ImportFile.refusal(error.reason, file.path)
             }
             try await target.importAll(ImportedFile(items))

@@ -21,7 +21,8 @@ enum ImportFile {
         }
         guard let text else { throw refusal("is not UTF-8 text; save it as UTF-8", path) }
         guard !text.withUnsafeBytes({ $0.contains(0) }) else {
-            throw refusal("has zero bytes, as UTF-32, a binary file or the output of 'env -0' has; save it as UTF-8 text", path)
+            throw refusal(
+                "has zero bytes, as UTF-32, a binary file or the output of 'env -0' has; save it as UTF-8 text", path)
         }
         guard !text.withUnsafeBytes({ $0.allSatisfy { Unicode.Scalar($0).isOne(of: " \t\r\n") } }) else {
             throw refusal("is empty; check whether the program that was to write it has failed", path)
@@ -51,7 +52,9 @@ enum ImportFile {
             }
         }
         guard !hasFailed else { throw failure("cannot read", path) }
-        guard count <= byteCountMax else { throw refusal("is larger than \(byteCountMax) bytes; import it in parts", path) }
+        guard count <= byteCountMax else {
+            throw refusal("is larger than \(byteCountMax) bytes; import it in parts", path)
+        }
         return buffer.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<count])) }
     }
 
@@ -62,5 +65,7 @@ enum ImportFile {
 
 extension UnsafeRawBufferPointer {
     /// Returns the number of the line that contains the byte at `position`.
-    func line(at position: Int) -> Int { self[..<Swift.min(position, count)].reduce(1) { $0 + ($1 == UInt8(ascii: "\n") ? 1 : 0) } }
+    func line(at position: Int) -> Int {
+        self[..<Swift.min(position, count)].reduce(1) { $0 + ($1 == UInt8(ascii: "\n") ? 1 : 0) }
+    }
 }

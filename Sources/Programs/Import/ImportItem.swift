@@ -47,7 +47,8 @@ struct ImportItem {
 
     /// For sources that have a single value per name.
     init(name: String, value: Result<FetchedSecretValue, InvalidValue>) {
-        self.init(name: name, value.map { ImportedSecret(versions: [.init(labels: [VersionPlan.currentLabel], value: $0)]) })
+        self.init(
+            name: name, value.map { ImportedSecret(versions: [.init(labels: [VersionPlan.currentLabel], value: $0)]) })
     }
 }
 
@@ -55,7 +56,9 @@ extension ImportItem {
     /// - Parameter prefix: The prefix for the secret's name.
     init(_ entry: EnvironmentReader.Entry, prefix: String, allowsEncrypted: Bool) {
         let value = entry.value.flatMap { bytes -> Result<FetchedSecretValue, InvalidValue> in
-            if !allowsEncrypted, let objection = bytes.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) { return .failure(objection) }
+            if !allowsEncrypted, let objection = bytes.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
+                return .failure(objection)
+            }
             return .success(FetchedSecretValue(isText: true, bytes: bytes))
         }
         self.init(name: entry.name.map { prefix + $0 } ?? "line \(entry.line)", value: value)

@@ -31,7 +31,8 @@ struct ImportReport: Encodable {
 
     var text: String {
         let lines = entries.map { entry in
-            entry.result.rawValue.padded(to: 12) + (entry.name + (entry.reason.map { ": " + $0 } ?? "")).asOneLine + "\n"
+            entry.result.rawValue.padded(to: 12) + (entry.name + (entry.reason.map { ": " + $0 } ?? "")).asOneLine
+                + "\n"
         }
         let counts = Result.allCases.compactMap { result in
             let count = entries.count(where: { $0.result == result })

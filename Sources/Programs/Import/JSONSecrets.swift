@@ -10,7 +10,9 @@ internal import TLS
 enum JSONSecrets {
     /// - Parameter prefix: The prefix for the secrets' names.
     /// - Throws: ``InvalidValue`` if the text as a whole is unusable.
-    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue) -> [ImportItem] {
+    static func read(_ text: SecretBytes, prefix: String = "", allowsEncrypted: Bool = false) throws(InvalidValue)
+        -> [ImportItem]
+    {
         var limits = JSONLimits()
         limits.values = 1_000_000
         // Allow long numbers, since they are passed through verbatim.

@@ -9,18 +9,23 @@ struct ParameterImporter {
     let overwrites: Bool
 
     /// - Throws: ``ClientFailure`` if the cluster does not respond, or cannot store parameters yet.
-    mutating func importItem(_ parameter: Result<ImportedParameter, InvalidValue>, named name: String) async throws -> ImportReport.Entry {
+    mutating func importItem(_ parameter: Result<ImportedParameter, InvalidValue>, named name: String) async throws
+        -> ImportReport.Entry
+    {
         do { return try await importParameter(try parameter.get(), name) } catch let objection as InvalidValue {
             return ImportReport.Entry(name: name, result: .refused, reason: objection.reason)
         }
     }
 
-    private mutating func importParameter(_ parameter: ImportedParameter, _ name: String) async throws -> ImportReport.Entry {
+    private mutating func importParameter(_ parameter: ImportedParameter, _ name: String) async throws
+        -> ImportReport.Entry
+    {
         let (known, refusal) = try await cluster.history(ofParameter: name)
         if refusal?.code != "ParameterNotFound" { try refusal?.requireForParameters() }
         let plan = ParameterPlan(source: parameter.versions, known: known)
         if !plan.conflicts.isEmpty, !overwrites {
-            let reason = "has another value in the cluster (\(plan.conflicts.joined(separator: ", "))); --overwrite replaces it"
+            let reason =
+                "has another value in the cluster (\(plan.conflicts.joined(separator: ", "))); --overwrite replaces it"
             return ImportReport.Entry(name: name, result: .different, reason: reason)
         }
         if plan.isEmpty { return ImportReport.Entry(name: name, result: .equal) }
@@ -34,20 +39,29 @@ struct ParameterImporter {
             reason: plan.offset.flatMap { $0 > 0 ? "its version \($0 + 1) is version 1 in the cluster" : nil })
     }
 
-    private mutating func execute(_ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, after newest: ImportedParameterVersion?)
+    private mutating func execute(
+        _ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, after newest: ImportedParameterVersion?
+    )
         async throws
     {
         // Move labels on existing versions first: a label on the oldest of 100 versions would block the writes.
-        for (number, labels) in plan.labels where number <= newest?.number ?? 0 { try await label(number, labels, name).requireLabelled() }
+        for (number, labels) in plan.labels where number <= newest?.number ?? 0 {
+            try await label(number, labels, name).requireLabelled()
+        }
         var previous = newest
         for version in plan.writes {
             let isFirst = version.number == plan.writes[0].number
             do {
                 try await write(version, of: parameter, name, after: previous, setsPolicies: isFirst)
                 previous = version
-                if let labels = plan.labels[version.number] { try await label(version.number, labels, name).requireLabelled() }
-            } catch let objection as InvalidValue where previous?.number != newest?.number && previous?.number != plan.writes.last?.number {
-                throw InvalidValue("is left with an old value as its newest, until you run the command again: it \(objection.reason)")
+                if let labels = plan.labels[version.number] {
+                    try await label(version.number, labels, name).requireLabelled()
+                }
+            } catch let objection as InvalidValue
+                where previous?.number != newest?.number && previous?.number != plan.writes.last?.number
+            {
+                throw InvalidValue(
+                    "is left with an old value as its newest, until you run the command again: it \(objection.reason)")
             }
         }
     }
@@ -58,11 +72,14 @@ struct ParameterImporter {
     /// - Parameter setsPolicies: True for the first write, so that an expiration policy in the past rejects the whole
     ///   parameter.
     private mutating func write(
-        _ version: ImportedParameterVersion, of parameter: ImportedParameter, _ name: String, after previous: ImportedParameterVersion?, setsPolicies: Bool
+        _ version: ImportedParameterVersion, of parameter: ImportedParameter, _ name: String,
+        after previous: ImportedParameterVersion?, setsPolicies: Bool
     ) async throws {
         let answer = try await cluster.call("PutParameter", of: ParameterEntry.service, isRepeatable: false) { json in
             Self.writeTarget(parameter, name, isNew: previous == nil, setsPolicies: setsPolicies, to: &json)
-            if setsPolicies, parameter.policies.isEmpty, previous?.hasPolicies == true { json.member("Policies", "[{}]") }
+            if setsPolicies, parameter.policies.isEmpty, previous?.hasPolicies == true {
+                json.member("Policies", "[{}]")
+            }
             json.member("Type", version.type)
             json.member("Value", secretText: version.value.bytes)
             json.member("Description", ifAny: version.description ?? previous?.description.map { _ in "" })
@@ -76,11 +93,15 @@ struct ParameterImporter {
     }
 
     /// Writes the members of PutParameter that authorization can depend on.
-    private static func writeTarget(_ parameter: ImportedParameter, _ name: String, isNew: Bool, setsPolicies: Bool, to json: inout JSONWriter) {
+    private static func writeTarget(
+        _ parameter: ImportedParameter, _ name: String, isNew: Bool, setsPolicies: Bool, to json: inout JSONWriter
+    ) {
         json.member("Name", name)
         if isNew { SecretImporter.writeTags(parameter.tags, to: &json) } else { json.member("Overwrite", true) }
         if parameter.isAdvanced { json.member("Tier", "Advanced") }
-        if setsPolicies, !parameter.policies.isEmpty { json.member("Policies", "[\(parameter.policies.joined(separator: ","))]") }
+        if setsPolicies, !parameter.policies.isEmpty {
+            json.member("Policies", "[\(parameter.policies.joined(separator: ","))]")
+        }
     }
 
     private mutating func label(_ version: Int, _ labels: [String], _ name: String) async throws -> SecretsAnswer {
@@ -93,7 +114,9 @@ struct ParameterImporter {
 
     /// Probes the permissions with requests that cannot succeed: a String parameter with a key, and a label for a
     /// version that does not exist.
-    private mutating func predict(_ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, isNew: Bool) async throws {
+    private mutating func predict(_ plan: ParameterPlan, of parameter: ImportedParameter, _ name: String, isNew: Bool)
+        async throws
+    {
         for index in plan.writes.indices.prefix(2) {
             let answer = try await cluster.call("PutParameter", of: ParameterEntry.service) { json in
                 Self.writeTarget(parameter, name, isNew: isNew && index == 0, setsPolicies: index == 0, to: &json)
@@ -105,7 +128,9 @@ struct ParameterImporter {
         }
         guard let labels = plan.labels.values.first else { return }
         let answer = try await label(Int(Int32.max), labels, name)
-        if answer.code != "ParameterNotFound", answer.code != "ParameterVersionNotFound" { try answer.requireForParameters() }
+        if answer.code != "ParameterNotFound", answer.code != "ParameterVersionNotFound" {
+            try answer.requireForParameters()
+        }
     }
 }
 
@@ -122,6 +147,8 @@ extension SecretsAnswer {
     fileprivate func requireLabelled() throws {
         try requireForParameters()
         let invalid = members?.list("InvalidLabels").compactMap(\.text) ?? []
-        guard invalid.isEmpty else { throw InvalidValue("did not take the labels \(invalid.joined(separator: ", ")); rename them in the source") }
+        guard invalid.isEmpty else {
+            throw InvalidValue("did not take the labels \(invalid.joined(separator: ", ")); rename them in the source")
+        }
     }
 }

@@ -26,7 +26,9 @@ struct ParameterPlan {
     init(source: [ImportedParameterVersion], known: [ImportedParameterVersion]) {
         guard let oldest = source.first, let newest = source.last else { return }
         let offset = oldest.number - 1 > Self.paddingVersionsMax ? oldest.number - 1 : 0
-        let replay = (Array(repeating: oldest, count: oldest.number - 1 - offset) + source).enumerated().map { $1.numbered($0 + 1) }
+        let replay = (Array(repeating: oldest, count: oldest.number - 1 - offset) + source).enumerated().map {
+            $1.numbered($0 + 1)
+        }
         let firstReal = replay.count - source.count + 1
         let reached = known.last?.number ?? 0
         // Versions that the source has dropped since an earlier import cannot be compared.
@@ -38,11 +40,17 @@ struct ParameterPlan {
             conflicts = ["newest version"]
         }
 
-        for version in replay.suffix(source.count) { planLabels(labelsOf: version, known: known, isNewest: version.number == replay.count) }
-        if self.offset == nil, (writes.last ?? known.last)?.hasContent(of: newest) != true { append(newest, after: known) }
+        for version in replay.suffix(source.count) {
+            planLabels(labelsOf: version, known: known, isNewest: version.number == replay.count)
+        }
+        if self.offset == nil, (writes.last ?? known.last)?.hasContent(of: newest) != true {
+            append(newest, after: known)
+        }
     }
 
-    private mutating func planLabels(labelsOf version: ImportedParameterVersion, known: [ImportedParameterVersion], isNewest: Bool) {
+    private mutating func planLabels(
+        labelsOf version: ImportedParameterVersion, known: [ImportedParameterVersion], isNewest: Bool
+    ) {
         for label in version.labels {
             let holder = known.first { $0.labels.contains(label) }
             if holder?.hasContent(of: version) == true { continue }

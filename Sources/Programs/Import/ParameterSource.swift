@@ -40,13 +40,17 @@ struct ParameterSource {
 
     /// - Returns: Nil at the end.
     /// - Throws: ``ClientFailure`` if the remaining parameters cannot be read either.
-    mutating func next() async throws(ClientFailure) -> (name: String, parameter: Result<ImportedParameter, InvalidValue>)? {
+    mutating func next() async throws(ClientFailure) -> (
+        name: String, parameter: Result<ImportedParameter, InvalidValue>
+    )? {
         while page.isEmpty {
             if isLastPage { return nil }
             try await fetchNextPage()
         }
         let metadata = page.removeFirst()
-        guard let name = metadata["Name"]?.text else { throw ClientFailure("\(client.url) lists a parameter without a name") }
+        guard let name = metadata["Name"]?.text else {
+            throw ClientFailure("\(client.url) lists a parameter without a name")
+        }
         return (name, try await read(name, metadata))
     }
 
@@ -64,7 +68,9 @@ struct ParameterSource {
         isLastPage = pageToken == nil
     }
 
-    private mutating func read(_ name: String, _ metadata: JSONValue) async throws(ClientFailure) -> Result<ImportedParameter, InvalidValue> {
+    private mutating func read(_ name: String, _ metadata: JSONValue) async throws(ClientFailure) -> Result<
+        ImportedParameter, InvalidValue
+    > {
         let (versions, refusal) = try await client.history(ofParameter: name)
         if let refusal { return .failure(InvalidValue("cannot be read there: \(refusal.refusal)")) }
         guard !versions.isEmpty else { return .failure(InvalidValue("has no version there")) }
@@ -72,17 +78,22 @@ struct ParameterSource {
             json.member("ResourceType", "Parameter")
             json.member("ResourceId", name)
         }
-        guard tags.status == 200 else { return .failure(InvalidValue("has tags that cannot be read there: \(tags.refusal)")) }
+        guard tags.status == 200 else {
+            return .failure(InvalidValue("has tags that cannot be read there: \(tags.refusal)"))
+        }
         return .success(
             ImportedParameter(
-                versions: versions, tags: AWSSource.tags(tags.members?["TagList"]), isAdvanced: metadata["Tier"]?.text == "Advanced",
+                versions: versions, tags: AWSSource.tags(tags.members?["TagList"]),
+                isAdvanced: metadata["Tier"]?.text == "Advanced",
                 policies: metadata.list("Policies").compactMap { $0["PolicyText"]?.text }))
     }
 }
 
 extension SecretsClient {
     /// - Returns: All versions, decrypted and oldest first; or no versions and the error response.
-    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (versions: [ImportedParameterVersion], refusal: SecretsAnswer?) {
+    mutating func history(ofParameter name: String) async throws(ClientFailure) -> (
+        versions: [ImportedParameterVersion], refusal: SecretsAnswer?
+    ) {
         var versions: [ImportedParameterVersion] = []
         var token: String?
         repeat {
@@ -94,11 +105,15 @@ extension SecretsClient {
             }
             guard answer.status == 200 else { return ([], answer) }
             for json in answer.members?.list("Parameters") ?? [] {
-                guard let entry = ParameterEntry(json) else { throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value") }
+                guard let entry = ParameterEntry(json) else {
+                    throw ClientFailure("\(url) gives a version of '\(name.asOneLine)' without a value")
+                }
                 versions.append(
                     ImportedParameterVersion(
-                        number: entry.version, type: entry.type, value: entry.value, labels: json.list("Labels").compactMap(\.text),
-                        description: json["Description"]?.text, pattern: json["AllowedPattern"]?.text, dataType: json["DataType"]?.text,
+                        number: entry.version, type: entry.type, value: entry.value,
+                        labels: json.list("Labels").compactMap(\.text),
+                        description: json["Description"]?.text, pattern: json["AllowedPattern"]?.text,
+                        dataType: json["DataType"]?.text,
                         hasPolicies: !json.list("Policies").isEmpty))
             }
             token = answer.members?["NextToken"]?.text

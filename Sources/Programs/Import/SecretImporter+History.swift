@@ -43,7 +43,9 @@ extension SecretImporter {
 
 extension SecretsClient {
     /// All versions of a secret, the oldest first.
-    mutating func versions(of secret: String) async throws(ClientFailure) -> Result<[(id: String, labels: [String])], InvalidValue> {
+    mutating func versions(of secret: String) async throws(ClientFailure) -> Result<
+        [(id: String, labels: [String])], InvalidValue
+    > {
         var found: [JSONValue] = []
         var token: String?
         repeat {
@@ -52,11 +54,18 @@ extension SecretsClient {
                 json.member("IncludeDeprecated", true)
                 if let token { json.member("NextToken", token) }
             }
-            guard answer.status == 200 else { return .failure(InvalidValue("has versions that \(url) does not list: \(answer.refusal)")) }
+            guard answer.status == 200 else {
+                return .failure(InvalidValue("has versions that \(url) does not list: \(answer.refusal)"))
+            }
             found += answer.members?.list("Versions") ?? []
             token = answer.members?["NextToken"]?.text
         } while token != nil
-        func createdAt(_ version: JSONValue) -> Double { if case .number(let time)? = version["CreatedDate"] { Double(time.text) ?? 0 } else { 0 } }
-        return .success(found.sorted { createdAt($0) < createdAt($1) }.map { ($0["VersionId"]?.text ?? "", $0.list("VersionStages").compactMap(\.text)) })
+        func createdAt(_ version: JSONValue) -> Double {
+            if case .number(let time)? = version["CreatedDate"] { Double(time.text) ?? 0 } else { 0 }
+        }
+        return .success(
+            found.sorted { createdAt($0) < createdAt($1) }.map {
+                ($0["VersionId"]?.text ?? "", $0.list("VersionStages").compactMap(\.text))
+            })
     }
 }

@@ -7,7 +7,8 @@ internal import JSON
 /// The cluster authorizes a request before it validates it. So each probe is the real request, made invalid: it has
 /// both a string and a binary value, or names a version that does not exist. Unlike IAM's policy simulator, this needs
 /// no extra permission.
-/// a text and bytes as its value, or names a version that does not exist. Unlike IAM's simulator, that needs no further right.
+/// a text and bytes as its value, or names a version that does not exist. Unlike IAM's simulator, that needs no further
+/// right.
 extension SecretImporter {
     /// - Throws: The ``InvalidValue`` that the real run would fail with.
     mutating func predictCreation(of secret: ImportedSecret, _ name: String) async throws {
@@ -28,9 +29,13 @@ extension SecretImporter {
         try await move(label, to: Self.newID(), name).requireAuthorized()
     }
 
-    mutating func canMove(_ label: String, _ name: String) async throws -> Bool { try await move(label, to: Self.newID(), name).isAuthorized }
+    mutating func canMove(_ label: String, _ name: String) async throws -> Bool {
+        try await move(label, to: Self.newID(), name).isAuthorized
+    }
 
-    mutating func canWrite(_ labels: [String], _ name: String) async throws -> Bool { try await probeWrite(labels, name).isAuthorized }
+    mutating func canWrite(_ labels: [String], _ name: String) async throws -> Bool {
+        try await probeWrite(labels, name).isAuthorized
+    }
 
     private mutating func probeWrite(_ labels: [String], _ name: String) async throws -> SecretsAnswer {
         try await cluster.call("PutSecretValue") { json in

@@ -35,16 +35,20 @@ struct SecretImporter {
     /// Checks the cluster's limits up front, so that a dry run reports violations and no secret is left half imported.
     private static func check(_ secret: ImportedSecret, name: String) throws(InvalidValue) {
         guard SecretLimits.isValidName(name) else {
-            throw InvalidValue("cannot be the name of a secret: that has 1 to 512 letters, digits and characters of -/_+=.@!")
+            throw InvalidValue(
+                "cannot be the name of a secret: that has 1 to 512 letters, digits and characters of -/_+=.@!")
         }
-        for tag in secret.tags where !(1...128).contains(tag.key.unicodeScalars.count) || tag.value.unicodeScalars.count > 256 {
+        for tag in secret.tags
+        where !(1...128).contains(tag.key.unicodeScalars.count) || tag.value.unicodeScalars.count > 256 {
             throw InvalidValue("has a tag that is too long: a key has up to 128 characters, and a value up to 256")
         }
         guard secret.tags.count <= SecretLimits.tagsMax else {
             throw InvalidValue("has \(secret.tags.count) tags, and a secret can have \(SecretLimits.tagsMax)")
         }
         for version in secret.versions + secret.history {
-            guard version.value.bytes.count > 0 else { throw InvalidValue("is empty, and the value of a secret has at least one character") }
+            guard version.value.bytes.count > 0 else {
+                throw InvalidValue("is empty, and the value of a secret has at least one character")
+            }
             guard version.value.bytes.count <= valueBytesMax else {
                 throw InvalidValue("is too long: the value of a secret has at most \(valueBytesMax) bytes")
             }
@@ -53,9 +57,12 @@ struct SecretImporter {
 
     /// Checks the rules that the cluster applies to a new secret.
     private static func checkCreation(of secret: ImportedSecret, name: String) throws(InvalidValue) {
-        guard !name.contains("!") else { throw InvalidValue("has a '!' in its name, which only AWS's own services may give to a secret") }
+        guard !name.contains("!") else {
+            throw InvalidValue("has a '!' in its name, which only AWS's own services may give to a secret")
+        }
         for tag in secret.tags where tag.key.lowercased().hasPrefix("aws:") {
-            throw InvalidValue("has the tag '\(tag.key)', and keys that begin with 'aws:' are reserved; rename it in the source")
+            throw InvalidValue(
+                "has the tag '\(tag.key)', and keys that begin with 'aws:' are reserved; rename it in the source")
         }
     }
 
@@ -74,7 +81,9 @@ struct SecretImporter {
     private static func checkCount(of labels: Set<String>, writesHistory: Bool) throws(InvalidValue) {
         let own = labels.subtracting([VersionPlan.currentLabel, VersionPlan.previousLabel, "AWSPENDING"])
         guard own.count <= SecretLimits.labelsMax else {
-            throw InvalidValue("would have \(own.count) labels with those in the cluster, and a secret can have \(SecretLimits.labelsMax)")
+            throw InvalidValue(
+                "would have \(own.count) labels with those in the cluster, and a secret can have \(SecretLimits.labelsMax)"
+            )
         }
         if writesHistory, own.union([temporaryLabel]).count > SecretLimits.labelsMax {
             throw InvalidValue(
@@ -88,29 +97,38 @@ struct SecretImporter {
         let isNew = found.code == "ResourceNotFoundException"
         if !isNew { try found.requireSuccess() }
         guard found.members?["DeletedDate"] == nil else {
-            throw InvalidValue("is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
+            throw InvalidValue(
+                "is scheduled for deletion in the cluster; 'aws secretsmanager restore-secret' brings it back")
         }
         let secret = isNew ? secret.withImpliedPrevious : secret
         let (missing, different) = try await compare(secret, name, with: found.labels)
         if !different.isEmpty, !overwrites {
             return ImportReport.Entry(
                 name: name, result: .different,
-                reason: "has another value in the cluster (\(different.joined(separator: ", "))); --overwrite replaces it")
+                reason:
+                    "has another value in the cluster (\(different.joined(separator: ", "))); --overwrite replaces it")
         }
         let history = try await planHistory(of: secret, name, isNew: isNew)
-        if !isNew, missing.isEmpty, different.isEmpty, history == nil { return ImportReport.Entry(name: name, result: .equal) }
+        if !isNew, missing.isEmpty, different.isEmpty, history == nil {
+            return ImportReport.Entry(name: name, result: .equal)
+        }
         if isNew { try Self.checkCreation(of: secret, name: name) } else { try Self.checkChange(of: found) }
         try Self.checkCount(of: found.labels.union(missing), writesHistory: history != nil)
         // A new current version moves AWS's own labels, so all other labels must be reassigned too.
         let changed = missing + different
         let writesAllVersions = changed.contains(VersionPlan.currentLabel)
         let versions = secret.versions.filter { writesAllVersions || $0.labels.contains(where: changed.contains) }
-        var writes = VersionPlan(versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changed.contains) }).writes.map {
-            (version: versions[$0.place], labels: $0.labels)
-        }
+        var writes = VersionPlan(versions.map { writesAllVersions ? $0.labels : $0.labels.filter(changed.contains) })
+            .writes.map {
+                (version: versions[$0.place], labels: $0.labels)
+            }
         if isNew {
             let first = try await takeFirstVersion(from: &writes, isTagged: !secret.tags.isEmpty, name)
-            if isDryRun { try await predictCreation(of: secret, name) } else { try await create(secret, with: first?.version, name) }
+            if isDryRun {
+                try await predictCreation(of: secret, name)
+            } else {
+                try await create(secret, with: first?.version, name)
+            }
             if let (version, labels) = first {
                 let unattached = try await attach(labels.filter { $0 != VersionPlan.currentLabel }, to: version, name)
                 if !unattached.isEmpty { writes.insert((version, unattached), at: 0) }
@@ -164,7 +182,9 @@ struct SecretImporter {
     /// Adds labels to the version that was sent with CreateSecret.
     ///
     /// - Returns: The labels that could not be added. PutSecretValue can still put them on a copy of the version.
-    private mutating func attach(_ labels: [String], to version: ImportedSecret.Version, _ name: String) async throws -> [String] {
+    private mutating func attach(_ labels: [String], to version: ImportedSecret.Version, _ name: String) async throws
+        -> [String]
+    {
         guard let id = version.id else { return labels }
         var unattached: [String] = []
         for label in labels {
@@ -182,7 +202,9 @@ struct SecretImporter {
         }
     }
 
-    private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String) async throws {
+    private mutating func create(_ secret: ImportedSecret, with version: ImportedSecret.Version?, _ name: String)
+        async throws
+    {
         let token = version?.id ?? Self.newID()
         try await cluster.call("CreateSecret") { json in
             Self.writeCreation(of: secret, name, to: &json)
@@ -203,7 +225,11 @@ struct SecretImporter {
             }
             if answer.code == "ResourceExistsException" { continue }
             try answer.requireSuccess()
-            if case .array(let taken)? = answer.members?["VersionStages"], Set(taken.compactMap(\.text)).isSuperset(of: labels) { return }
+            if case .array(let taken)? = answer.members?["VersionStages"],
+                Set(taken.compactMap(\.text)).isSuperset(of: labels)
+            {
+                return
+            }
         }
         throw InvalidValue("did not take the labels \(labels.joined(separator: ", ")); run the command again")
     }
@@ -228,7 +254,11 @@ struct SecretImporter {
     }
 
     private static func writeValue(_ value: FetchedSecretValue, to json: inout JSONWriter) {
-        if value.isText { json.member("SecretString", secretText: value.bytes) } else { json.member("SecretBinary", base64: value.bytes) }
+        if value.isText {
+            json.member("SecretString", secretText: value.bytes)
+        } else {
+            json.member("SecretBinary", base64: value.bytes)
+        }
     }
 
     static func writeLabels(_ labels: [String], to json: inout JSONWriter) {
@@ -250,6 +280,9 @@ extension SecretsAnswer {
     /// The labels of all versions in a DescribeSecret response.
     fileprivate var labels: Set<String> {
         guard case .object(let versions)? = members?["VersionIdsToStages"] else { return [] }
-        return Set(versions.flatMap { version in if case .array(let labels) = version.value { labels.compactMap(\.text) } else { [String]() } })
+        return Set(
+            versions.flatMap { version in
+                if case .array(let labels) = version.value { labels.compactMap(\.text) } else { [String]() }
+            })
     }
 }

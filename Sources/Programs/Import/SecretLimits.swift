@@ -8,6 +8,7 @@ enum SecretLimits {
     static let labelsMax = 20
 
     static func isValidName(_ text: String) -> Bool {
-        (1...512).contains(text.utf8.count) && text.utf8.allSatisfy { $0.isASCIIAlphanumeric || "-/_+=.@!".utf8.contains($0) }
+        (1...512).contains(text.utf8.count)
+            && text.utf8.allSatisfy { $0.isASCIIAlphanumeric || "-/_+=.@!".utf8.contains($0) }
     }
 }

@@ -13,7 +13,8 @@ struct VaultAddress: Equatable {
     static func read(_ text: String) throws(InvalidValue) -> VaultAddress {
         let text = text.trimmed
         let end = text.dropFirst("https://".count).firstIndex(of: "/") ?? text.endIndex
-        guard text.isVisibleASCII, !text.contains(where: { $0 == "?" || $0 == "#" }), let endpoint = try? APIEndpoint.parse(String(text[..<end]))
+        guard text.isVisibleASCII, !text.contains(where: { $0 == "?" || $0 == "#" }),
+            let endpoint = try? APIEndpoint.parse(String(text[..<end]))
         else { throw InvalidValue("is not an address like https://vault.example.org:8200") }
         return VaultAddress(endpoint: endpoint, path: text[end...].split(separator: "/").map { "/\($0)" }.joined())
     }
@@ -35,7 +36,8 @@ struct VaultAddress: Equatable {
         let given = whole.path.split(separator: "/")
         let requested = resource.split(separator: "/")
         guard given.suffix(requested.count).map(\.percentDecoded) == requested.map(\.percentDecoded) else { return nil }
-        let moved = VaultAddress(endpoint: whole.endpoint, path: given.dropLast(requested.count).map { "/\($0)" }.joined())
+        let moved = VaultAddress(
+            endpoint: whole.endpoint, path: given.dropLast(requested.count).map { "/\($0)" }.joined())
         // Vault responds to a path with consecutive slashes by redirecting to the same server.
         return moved == self && resource.contains("//") ? nil : moved
     }

@@ -33,7 +33,9 @@ struct VaultClient {
         let certificate = variable("VAULT_CLIENT_CERT")
         let key = variable("VAULT_CLIENT_KEY")
         guard (certificate == nil) == (key == nil) else {
-            throw CommandFailure(description: "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
+            throw CommandFailure(
+                description:
+                    "a client certificate needs both VAULT_CLIENT_CERT and VAULT_CLIENT_KEY; set the other one, too")
         }
         if let certificate, let key { tls.identity = (certificate, key) }
         return tls
@@ -50,25 +52,32 @@ struct VaultClient {
         var target = address
         for _ in 0...Self.redirectsMax {
             let answer: ClientResponse
-            do throws(ClientFailure) { answer = try await send(target.endpoint, target.path + resource + query) } catch {
+            do throws(ClientFailure) { answer = try await send(target.endpoint, target.path + resource + query) } catch
+            {
                 guard error.isTooLong else { throw error }
                 return VaultAnswer(unusable: "the answer is larger than \(Self.answerMebibytesMax) MiB")
             }
-            guard Self.redirectStatuses.contains(answer.status), let location = answer.location else { return VaultAnswer(answer) }
+            guard Self.redirectStatuses.contains(answer.status), let location = answer.location else {
+                return VaultAnswer(answer)
+            }
             guard let next = try target.redirected(to: location, for: resource) else {
                 return VaultAnswer(unusable: "the request is redirected to another path")
             }
             target = next
         }
         throw ClientFailure(
-            "\(address.url) redirects more than \(Self.redirectsMax) times, last to \(target.url); give the address of the active node")
+            "\(address.url) redirects more than \(Self.redirectsMax) times, last to \(target.url); give the address of the active node"
+        )
     }
 
     private mutating func send(_ endpoint: APIEndpoint, _ uri: String) async throws(ClientFailure) -> ClientResponse {
         let headers = [(name: "host", value: endpoint.hostHeader)] + self.headers
-        var steady = connections[endpoint.url] ?? RetryingConnection(endpoint: endpoint, tls: tls, answerByteCountMax: Self.answerMebibytesMax << 20)
+        var steady =
+            connections[endpoint.url]
+            ?? RetryingConnection(endpoint: endpoint, tls: tls, answerByteCountMax: Self.answerMebibytesMax << 20)
         defer { connections[endpoint.url] = steady }
-        return try await steady.send { connection async throws(ClientFailure) -> RetryingConnection.Outcome<ClientResponse> in
+        return try await steady.send {
+            connection async throws(ClientFailure) -> RetryingConnection.Outcome<ClientResponse> in
             let answer = try await connection.get(uri, headers: headers)
             if answer.status == 429 { return .rateLimited(retryAfter: answer.retryAfter) }
             // 412: a replica has not caught up yet.
@@ -118,8 +127,11 @@ struct VaultAnswer {
     }
 
     var refusal: String {
-        guard case .array(let errors)? = members?["errors"], !errors.isEmpty else { return failureReason ?? "status \(status ?? 0)" }
-        return errors.compactMap(\.plainText).joined(separator: "; ").split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        guard case .array(let errors)? = members?["errors"], !errors.isEmpty else {
+            return failureReason ?? "status \(status ?? 0)"
+        }
+        return errors.compactMap(\.plainText).joined(separator: "; ").split(whereSeparator: \.isWhitespace).joined(
+            separator: " ")
     }
 
     /// Whether nothing is at the path, or the token is not allowed to see it.

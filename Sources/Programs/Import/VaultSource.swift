@@ -62,22 +62,32 @@ struct VaultSource: ImportSource {
             showProgress()
             if let item = try await makeItem(path, try await read(path)) { return item }
         }
-        if counts.deleted > 0 { FileHandles.printToStandardError("Skipped \(counts.deleted) of \(counts.found) keys: Vault has no current version of them.") }
+        if counts.deleted > 0 {
+            FileHandles.printToStandardError(
+                "Skipped \(counts.deleted) of \(counts.found) keys: Vault has no current version of them.")
+        }
         return nil
     }
 
     /// Detects the KV version as the Vault CLI does. If Vault does not say, version 2 is assumed, since its paths are
     /// harmless in other engines.
     private mutating func detectEngineVersion() async throws(ClientFailure) {
-        guard let engine = try await vault.get("sys/internal/ui/mounts/\(mount)").data, let type = engine["type"]?.plainText else { return }
+        guard let engine = try await vault.get("sys/internal/ui/mounts/\(mount)").data,
+            let type = engine["type"]?.plainText
+        else { return }
         // Reading from another kind of engine may generate credentials.
         guard type == "kv" || type == "generic" else {
-            throw ClientFailure("'\(mount)' is an engine of type \(type); give a KV engine with --mount, as 'vault secrets list' shows them")
+            throw ClientFailure(
+                "'\(mount)' is an engine of type \(type); give a KV engine with --mount, as 'vault secrets list' shows them"
+            )
         }
         isVersionGuessed = false
         isKVVersion2 = engine["options"]?["version"]?.plainText == "2"
-        guard isKVVersion2, let root = engine["path"]?.plainText, "\(mount)/" != root, "\(mount)/".hasPrefix(root) else { return }
-        throw ClientFailure("'\(mount)' is a folder of an engine; give --mount \(root.dropLast()) --folder \(mount.dropFirst(root.count))")
+        guard isKVVersion2, let root = engine["path"]?.plainText, "\(mount)/" != root, "\(mount)/".hasPrefix(root)
+        else { return }
+        throw ClientFailure(
+            "'\(mount)' is a folder of an engine; give --mount \(root.dropLast()) --folder \(mount.dropFirst(root.count))"
+        )
     }
 
     private mutating func begin(at path: String) async throws(ClientFailure) -> ImportItem? {
@@ -111,7 +121,8 @@ struct VaultSource: ImportSource {
     }
 
     private func refused(_ folder: String, _ listing: VaultAnswer) -> ImportItem {
-        let reason = listing.isAbsent ? "has nothing in it; check --mount and --folder" : "cannot be listed: \(listing.refusal)"
+        let reason =
+            listing.isAbsent ? "has nothing in it; check --mount and --folder" : "cannot be listed: \(listing.refusal)"
         let guess = isVersionGuessed ? " (taken for KV version 2, since Vault did not tell the version)" : ""
         return ImportItem(name: "\(mount)/\(folder)", .failure(InvalidValue(reason + guess)))
     }
@@ -124,7 +135,8 @@ struct VaultSource: ImportSource {
     }
 
     private mutating func read(_ path: String, version: Int? = nil) async throws(ClientFailure) -> VaultAnswer {
-        try await vault.get("\(mount)/\(isKVVersion2 ? "data/" : "")\(path)", query: version.map { "?version=\($0)" } ?? "")
+        try await vault.get(
+            "\(mount)/\(isKVVersion2 ? "data/" : "")\(path)", query: version.map { "?version=\($0)" } ?? "")
     }
 
     /// - Returns: Nil for a key that was deleted or has only metadata; Vault still lists such keys.
@@ -139,19 +151,24 @@ struct VaultSource: ImportSource {
         }
         let metadata = isKVVersion2 ? answer.data?["metadata"] : nil
         var tags: [(key: String, value: String)] = []
-        if case .object(let own)? = metadata?["custom_metadata"] { tags = own.map { ($0.name, $0.value.plainText ?? "") } }
+        if case .object(let own)? = metadata?["custom_metadata"] {
+            tags = own.map { ($0.name, $0.value.plainText ?? "") }
+        }
         let number = includesHistory ? metadata?["version"]?.integer(in: 1...Int.max) : nil
         let older = try await history(of: path, before: number ?? 1)
         let secret = older.flatMap { history in
             JSONSecrets.value(value).map { value in
-                let current = ImportedSecret.Version(id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)
+                let current = ImportedSecret.Version(
+                    id: number.map(Self.id), labels: [VersionPlan.currentLabel], value: value)
                 return ImportedSecret(tags: tags, versions: [current], history: history, impliesPrevious: true)
             }
         }
         return ImportItem(name: prefix + path, secret)
     }
 
-    private mutating func history(of path: String, before current: Int) async throws(ClientFailure) -> Result<[ImportedSecret.Version], InvalidValue> {
+    private mutating func history(of path: String, before current: Int) async throws(ClientFailure) -> Result<
+        [ImportedSecret.Version], InvalidValue
+    > {
         var versions: [ImportedSecret.Version] = []
         for number in (1..<current).suffix(ImportedSecret.historyMax) {
             let answer = try await read(path, version: number)

@@ -24,17 +24,26 @@ package struct RunCommand: AsyncParsableCommand {
     private static let failureStatus: CInt = 125
 
     @Option(
-        help: .init("Set one variable to NAME, NAME#member, or ARN:json-key:version-stage:version-id. Can be repeated.", valueName: "var=reference"),
+        help: .init(
+            "Set one variable to NAME, NAME#member, or ARN:json-key:version-stage:version-id. Can be repeated.",
+            valueName: "var=reference"),
         completion: .secretAssignment)
     var env: [String] = []
 
-    @Option(help: .init("File with one VAR=REFERENCE on each line. Can be repeated.", valueName: "file"), completion: .file())
+    @Option(
+        help: .init("File with one VAR=REFERENCE on each line. Can be repeated.", valueName: "file"),
+        completion: .file())
     var envFile: [String] = []
 
-    @Option(help: .init("Set a variable for each member of a JSON secret. Can be repeated.", valueName: "name"), completion: .secretName)
+    @Option(
+        help: .init("Set a variable for each member of a JSON secret. Can be repeated.", valueName: "name"),
+        completion: .secretName)
     var secret: [String] = []
 
-    @Option(help: .init("Set a variable for each secret in a folder, like prod/app/. Can be repeated.", valueName: "folder"), completion: .secretName)
+    @Option(
+        help: .init(
+            "Set a variable for each secret in a folder, like prod/app/. Can be repeated.", valueName: "folder"),
+        completion: .secretName)
     var prefix: [String] = []
 
     @Flag(help: "Let the program inherit the variables with your AWS credentials.")
@@ -46,10 +55,14 @@ package struct RunCommand: AsyncParsableCommand {
     @Option(help: .init("The signal that stops the program for a restart. (default: TERM)", valueName: "signal"))
     var restartSignal: String?
 
-    @Option(help: .init("How long a restart waits for the program before it sends SIGKILL. (default: 30)", valueName: "seconds"))
+    @Option(
+        help: .init(
+            "How long a restart waits for the program before it sends SIGKILL. (default: 30)", valueName: "seconds"))
     var shutdownGraceSeconds: String?
 
-    @Option(help: .init("How often --restart polls a cluster that cannot push changes. (default: 60)", valueName: "seconds"))
+    @Option(
+        help: .init("How often --restart polls a cluster that cannot push changes. (default: 60)", valueName: "seconds")
+    )
     var refreshSeconds: String?
 
     @Option(help: "This command's own messages on standard error: text or json.")
@@ -62,7 +75,8 @@ package struct RunCommand: AsyncParsableCommand {
 
     package init() {}
 
-    /// Records what the program must inherit unchanged. Call it before this process changes its signals, umask or limits.
+    /// Records what the program must inherit unchanged. Call it before this process changes its signals, umask or
+    /// limits.
     ///
     /// - Returns: Whether this command is the one that will run.
     package static func rememberStart() -> Bool {
@@ -71,12 +85,17 @@ package struct RunCommand: AsyncParsableCommand {
     }
 
     package func run() async throws {
-        guard !program.isEmpty else { throw ValidationError("name the program after '--', like: conclave run --secret prod/db -- ./app") }
+        guard !program.isEmpty else {
+            throw ValidationError("name the program after '--', like: conclave run --secret prod/db -- ./app")
+        }
         guard restart || (restartSignal ?? shutdownGraceSeconds ?? refreshSeconds) == nil else {
-            throw ValidationError("--restart-signal, --shutdown-grace-seconds and --refresh-seconds apply only with --restart")
+            throw ValidationError(
+                "--restart-signal, --shutdown-grace-seconds and --refresh-seconds apply only with --restart")
         }
         linux_remember_descriptors()
-        let logger = Logger(label: "conclave") { _ -> any LogHandler in format == .json ? JSONLogHandler(logLevel: .notice) : TextLogHandler() }
+        let logger = Logger(label: "conclave") { _ -> any LogHandler in
+            format == .json ? JSONLogHandler(logLevel: .notice) : TextLogHandler()
+        }
         do { try await launch(logger) } catch {
             logger.error("\(error)")
             throw ExitCode((error as? UserProgram.Failure)?.status ?? Self.failureStatus)
@@ -84,15 +103,23 @@ package struct RunCommand: AsyncParsableCommand {
     }
 
     private func launch(_ logger: Logger) async throws {
-        let selection = try SecretSelection(env: env, files: try envFile.map { ($0, try TextFile.read($0)) }, secrets: secret, prefixes: prefix)
-        let flags = ["restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds, "refresh-seconds": refreshSeconds]
+        let selection = try SecretSelection(
+            env: env, files: try envFile.map { ($0, try TextFile.read($0)) }, secrets: secret, prefixes: prefix)
+        let flags = [
+            "restart-signal": restartSignal, "shutdown-grace-seconds": shutdownGraceSeconds,
+            "refresh-seconds": refreshSeconds,
+        ]
         let options = SettingsSource(flags: flags.compactMapValues { $0 })
         let settings = Supervisor.Settings(
             signal: try options.read("restart-signal", SettingParser.signal) ?? SIGTERM,
             grace: .seconds(try options.read("shutdown-grace-seconds", SettingParser.number(in: 1...86_400)) ?? 30))
-        let pollInterval = Duration.seconds(try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
+        let pollInterval = Duration.seconds(
+            try options.read("refresh-seconds", SettingParser.number(in: 1...86_400)) ?? 60)
         let client = try FailoverClient(try identity.source())
-        let program = UserProgram(program, hiding: keepCredentials ? [] : EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables))
+        let program = UserProgram(
+            program,
+            hiding: keepCredentials
+                ? [] : EnvironmentVariables.credentialNames.union(client.settings.identity.fileVariables))
         var fetcher = VariableFetcher(selection: selection, program: program, client: client)
 
         // As process 1, most programs would ignore SIGTERM and not reap orphans. So would this process while it
@@ -107,8 +134,10 @@ package struct RunCommand: AsyncParsableCommand {
         while !restart { try await Task.sleep(for: .seconds(86_400)) }
         let targets = WatchTargets(selection.references, prefixes: selection.folders, paths: selection.paths)
         let nodes = fetcher.client.nodes
-        let watcher = SecretWatcher(targets, settings: client.settings, nodes: nodes, pollInterval: pollInterval, logger: logger)
-        var refresher = VariableRefresher(fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)
+        let watcher = SecretWatcher(
+            targets, settings: client.settings, nodes: nodes, pollInterval: pollInterval, logger: logger)
+        var refresher = VariableRefresher(
+            fetcher: fetcher, supervisor: supervisor, logger: logger, warnings: variables.warnings)
         await refresher.run(following: watcher)
     }
 }

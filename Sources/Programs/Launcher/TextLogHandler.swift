@@ -13,8 +13,10 @@ struct TextLogHandler: LogHandler {
     }
 
     func log(event: LogEvent) {
-        let details = (event.metadata ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: "; ")
+        let details = (event.metadata ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(
+            separator: "; ")
         let level = event.level > .notice ? "\(event.level): " : ""
-        FileHandles.printToStandardError("conclave run: \(level)\(event.message)\(details.isEmpty ? "" : " (\(details))")".asOneLine)
+        FileHandles.printToStandardError(
+            "conclave run: \(level)\(event.message)\(details.isEmpty ? "" : " (\(details))")".asOneLine)
     }
 }

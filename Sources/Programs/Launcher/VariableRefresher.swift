@@ -27,7 +27,9 @@ struct VariableRefresher {
                 schedule = RetrySchedule(due: .now)
                 retry = nil
             } catch {
-                logger.warning("cannot refresh the secrets; the program keeps running with the old ones", metadata: ["reason": "\(error)"])
+                logger.warning(
+                    "cannot refresh the secrets; the program keeps running with the old ones",
+                    metadata: ["reason": "\(error)"])
                 schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
                 retry = Task { [due = schedule.due] in
                     try await Task.sleep(until: due)

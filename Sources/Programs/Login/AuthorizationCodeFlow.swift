@@ -20,7 +20,9 @@ struct AuthorizationCodeFlow {
         let callback = try await CallbackServer.start(state: state)
         let client = Self.clientPrefix + "same-device"
         let url = url(client: client, redirect: callback.url)
-        FileHandles.printToStandardError("Sign in at this address. If your browser is on another machine, run the command again with --remote.\n\n\(url)\n")
+        FileHandles.printToStandardError(
+            "Sign in at this address. If your browser is on another machine, run the command again with --remote.\n\n\(url)\n"
+        )
         Self.openBrowser(at: url)
         return try await redeem(try await callback.waitForAnswer(), client: client, redirect: callback.url)
     }
@@ -29,13 +31,19 @@ struct AuthorizationCodeFlow {
     func signInWithPastedCode() async throws -> LoginToken {
         let client = Self.clientPrefix + "cross-device"
         let redirect = server.endpoint.url + "/v1/sessions/confirmation"
-        FileHandles.printToStandardError("Sign in at this address, on any machine:\n\n\(url(client: client, redirect: redirect))\n\nThen paste the code here:")
+        FileHandles.printToStandardError(
+            "Sign in at this address, on any machine:\n\n\(url(client: client, redirect: redirect))\n\nThen paste the code here:"
+        )
         guard let line = readLine() else {
             throw CommandFailure(description: "standard input ended before a code came; run the command on a terminal")
         }
-        let query = Base64.decodeIgnoringSpareBits(line.filter { !$0.isWhitespace }).map { String(decoding: $0, as: UTF8.self) }
+        let query = Base64.decodeIgnoringSpareBits(line.filter { !$0.isWhitespace }).map {
+            String(decoding: $0, as: UTF8.self)
+        }
         guard let answer = query.flatMap({ AuthorizationAnswer(query: $0[...], state: state) }) else {
-            throw CommandFailure(description: "that is not the code of this sign-in; run the command again, and paste all of the new code")
+            throw CommandFailure(
+                description:
+                    "that is not the code of this sign-in; run the command again, and paste all of the new code")
         }
         return try await redeem(answer, client: client, redirect: redirect)
     }
@@ -43,29 +51,41 @@ struct AuthorizationCodeFlow {
     private func url(client: String, redirect: String) -> String {
         let query: KeyValuePairs = [
             "response_type": "code", "client_id": client, "state": state, "scope": "openid", "redirect_uri": redirect,
-            "code_challenge_method": "SHA-256", "code_challenge": Base64URL.encode(SHA256.hash(verifier.utf8.span.bytes).bytes),
+            "code_challenge_method": "SHA-256",
+            "code_challenge": Base64URL.encode(SHA256.hash(verifier.utf8.span.bytes).bytes),
         ]
-        return server.endpoint.url + "/v1/authorize?" + query.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
+        return server.endpoint.url + "/v1/authorize?"
+            + query.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
     }
 
     private func redeem(_ answer: AuthorizationAnswer, client: String, redirect: String) async throws -> LoginToken {
         switch answer {
-        case .code(let code): return try await server.redeem(code, verifier: verifier, clientID: client, redirect: redirect)
+        case .code(let code):
+            return try await server.redeem(code, verifier: verifier, clientID: client, redirect: redirect)
         case .error("access_denied"): throw CommandFailure(description: "the sign-in was cancelled in the browser")
-        case .error(let name): throw CommandFailure(description: "the sign-in failed with '\(name.prefix(64))'; run the command again")
+        case .error(let name):
+            throw CommandFailure(description: "the sign-in failed with '\(name.prefix(64))'; run the command again")
         }
     }
 
     /// Best effort: if no browser opens, the user can still copy the printed URL.
     private static func openBrowser(at url: String) {
         let hasDesktop = ["DISPLAY", "WAYLAND_DISPLAY"].contains { EnvironmentVariables.text($0) != nil }
-        let defaultOpener = EnvironmentVariables.text("WSL_DISTRO_NAME") != nil ? "wslview" : hasDesktop ? "xdg-open" : nil
-        guard let words = (EnvironmentVariables.text("BROWSER") ?? defaultOpener)?.prefix(while: { $0 != ":" }).split(separator: " "), !words.isEmpty else { return }
-        let arguments = words.map { String($0.replacing("%s", with: url)) } + (words.contains { $0.contains("%s") } ? [] : [url])
+        let defaultOpener =
+            EnvironmentVariables.text("WSL_DISTRO_NAME") != nil ? "wslview" : hasDesktop ? "xdg-open" : nil
+        guard
+            let words = (EnvironmentVariables.text("BROWSER") ?? defaultOpener)?.prefix(while: { $0 != ":" }).split(
+                separator: " "), !words.isEmpty
+        else { return }
+        let arguments =
+            words.map { String($0.replacing("%s", with: url)) } + (words.contains { $0.contains("%s") } ? [] : [url])
         let null = open("/dev/null", O_WRONLY | O_CLOEXEC)
         defer { close(null) }
-        let environment = EnvironmentVariables.entries { !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix) }
-        _ = try? ChildProcess.start("/usr/bin/env", arguments, environment: environment + [nil], output: null, error: null)
+        let environment = EnvironmentVariables.entries {
+            !$0.hasPrefix("AWS_") && !$0.hasPrefix(EnvironmentVariables.prefix)
+        }
+        _ = try? ChildProcess.start(
+            "/usr/bin/env", arguments, environment: environment + [nil], output: null, error: null)
     }
 }
 
@@ -79,7 +99,8 @@ enum AuthorizationAnswer: Sendable {
         func value(_ name: String) -> [UInt8]? {
             query.split(separator: "&").first { $0.hasPrefix(name + "=") }?.dropFirst(name.count + 1).percentDecoded
         }
-        guard let receivedState = value("state"), isEqualInConstantTime(receivedState.span.bytes, state.utf8.span.bytes) else { return nil }
+        guard let receivedState = value("state"), isEqualInConstantTime(receivedState.span.bytes, state.utf8.span.bytes)
+        else { return nil }
         if let code = value("code") {
             self = .code(String(decoding: code, as: UTF8.self))
         } else if let error = value("error") {

@@ -28,16 +28,21 @@ struct CallbackServer {
                 try channel.pipeline.syncOperations.addHandler(CallbackHandler(state: state, promise: promise))
             }
         }
-        do { return CallbackServer(channel: try await bootstrap.bind(host: "127.0.0.1", port: 0).get(), promise: promise) } catch {
+        do {
+            return CallbackServer(channel: try await bootstrap.bind(host: "127.0.0.1", port: 0).get(), promise: promise)
+        } catch {
             promise.fail(error)
-            throw CommandFailure(description: "cannot listen on 127.0.0.1 for the browser; run the command again with --remote")
+            throw CommandFailure(
+                description: "cannot listen on 127.0.0.1 for the browser; run the command again with --remote")
         }
     }
 
     /// Waits for the browser's redirect, then closes the port.
     func waitForAnswer() async throws -> AuthorizationAnswer {
         let timer = channel.eventLoop.scheduleTask(in: .minutes(Self.timeoutMinutes)) { [promise] in
-            promise.fail(CommandFailure(description: "nobody signed in within \(Self.timeoutMinutes) minutes; run the command again"))
+            promise.fail(
+                CommandFailure(
+                    description: "nobody signed in within \(Self.timeoutMinutes) minutes; run the command again"))
         }
         defer {
             timer.cancel()
@@ -47,7 +52,8 @@ struct CallbackServer {
     }
 }
 
-/// Answers one request. Any program or web page can reach the port, so only a request with the right `state` ends the wait.
+/// Answers one request. Any program or web page can reach the port, so only a request with the right `state` ends the
+/// wait.
 private final class CallbackHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
@@ -55,9 +61,10 @@ private final class CallbackHandler: ChannelInboundHandler {
     private let state: String
     private let promise: EventLoopPromise<AuthorizationAnswer>
 
-    init(state: String, promise: EventLoopPromise<AuthorizationAnswer>) { 
-    self.state = state
-    self.promise = promise }
+    init(state: String, promise: EventLoopPromise<AuthorizationAnswer>) {
+        self.state = state
+        self.promise = promise
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard case .head(let request) = unwrapInboundIn(data) else { return }
@@ -69,7 +76,8 @@ private final class CallbackHandler: ChannelInboundHandler {
             ? "This is not the answer to the sign-in that is waiting. Use the address that your terminal shows.\n"
             : "You can close this tab, and return to your terminal.\n"
         let headers: HTTPHeaders = [
-            "content-type": "text/plain; charset=utf-8", "content-length": "\(text.utf8.count)", "cache-control": "no-store", "connection": "close",
+            "content-type": "text/plain; charset=utf-8", "content-length": "\(text.utf8.count)",
+            "cache-control": "no-store", "connection": "close",
         ]
         let head = HTTPResponseHead(version: .http1_1, status: answer == nil ? .badRequest : .ok, headers: headers)
         context.write(wrapOutboundOut(.head(head)), promise: nil)

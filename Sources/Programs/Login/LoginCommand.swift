@@ -33,22 +33,32 @@ package struct LoginCommand: AsyncParsableCommand {
         let publicURL = try await server.publicURL()
         // Credentials are renewed at the profile's endpoint, so that endpoint must belong to the cluster that issues
         // them.
-        if let profileEndpoint = try profile.rawSetting("endpoint-url")?.parse(APIEndpoint.parse), profileEndpoint != server.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL)) {
+        if let profileEndpoint = try profile.rawSetting("endpoint-url")?.parse(APIEndpoint.parse),
+            profileEndpoint != server.endpoint, profileEndpoint != (try? APIEndpoint.parse(publicURL))
+        {
             throw CommandFailure(
-                description: "\(profile.displayName) is for \(profileEndpoint.url), but \(source.given("endpoint-url")?.origin ?? "") names another cluster; "
+                description:
+                    "\(profile.displayName) is for \(profileEndpoint.url), but \(source.given("endpoint-url")?.origin ?? "") names another cluster; "
                     + "leave that out, or give another --profile")
         }
         let flow = AuthorizationCodeFlow(server: server)
         let token = remote ? try await flow.signInWithPastedCode() : try await flow.signInWithCallback()
-        guard let session = token.session else { throw CommandFailure(description: "the answer of \(server.endpoint.url) names no session") }
+        guard let session = token.session else {
+            throw CommandFailure(description: "the answer of \(server.endpoint.url) names no session")
+        }
         try await LoginCache(session: session, directory: profile.cacheDirectory).write(token)
         try await edit.write(session: session)
         await endPreviousSession(of: profile, at: server)
         let result = ["profile": profile.name, "session": session, "endpoint_url": server.endpoint.url]
-        let hint = profile.name == "default" || EnvironmentVariables.text("AWS_PROFILE") == profile.name ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
-        FileHandles.print(options.format == .json ? JSONText.line(result) : "The profile \(profile.name) is signed in as \(session).\n" + hint)
+        let hint =
+            profile.name == "default" || EnvironmentVariables.text("AWS_PROFILE") == profile.name
+            ? "" : "To use it: export AWS_PROFILE=\(profile.name)\n"
+        FileHandles.print(
+            options.format == .json
+                ? JSONText.line(result) : "The profile \(profile.name) is signed in as \(session).\n" + hint)
         if EnvironmentVariables.text("AWS_ACCESS_KEY_ID") != nil {
-            FileHandles.printToStandardError("AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
+            FileHandles.printToStandardError(
+                "AWS_ACCESS_KEY_ID is set, and takes precedence over AWS_PROFILE; unset it.")
         }
     }
 
@@ -70,12 +80,17 @@ package struct LoginCommand: AsyncParsableCommand {
     private func checkProfileIsUsable(_ profile: LoginProfile, _ source: ClientSettingsSource) async throws {
         _ = try source.read("profile", SharedConfig.profileName)
         let advice = "sign in with another one, such as --profile conclave"
-        if let conflict = profile.conflict { throw CommandFailure(description: "\(profile.displayName) has \(conflict); \(advice)") }
+        if let conflict = profile.conflict {
+            throw CommandFailure(description: "\(profile.displayName) has \(conflict); \(advice)")
+        }
         if (try? await profile.cache?.read(advice: advice))?.isIssuedByAWS == true {
             throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; \(advice)")
         }
         if source.given("profile") == nil, profile.values != nil, profile["endpoint_url"] == nil {
-            throw CommandFailure(description: "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)")
+            throw CommandFailure(
+                description:
+                    "\(profile.displayName) names no cluster, and all AWS clients of this user would change with it; \(advice)"
+            )
         }
     }
 }

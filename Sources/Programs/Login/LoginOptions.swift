@@ -10,7 +10,9 @@ struct LoginOptions: ParsableArguments {
     @Option(help: "Where the cluster is: https://HOST:PORT. (or AWS_ENDPOINT_URL; default: the profile's)")
     var endpointUrl: String?
 
-    @Option(help: "PEM file of the authorities to trust. (or AWS_CA_BUNDLE; default: the profile's, or those of the system)")
+    @Option(
+        help: "PEM file of the authorities to trust. (or AWS_CA_BUNDLE; default: the profile's, or those of the system)"
+    )
     var caBundle: String?
 
     @Option(help: "Output: text or json.")
@@ -33,9 +35,11 @@ extension LoginProfile {
     func server(_ endpoint: RawSetting?, _ source: ClientSettingsSource) throws -> SignInClient {
         guard let endpoint else {
             throw CommandFailure(
-                description: "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
+                description:
+                    "\(displayName) in '\(configFile)' names no cluster: add the profile that your administrator hands out, or give --endpoint-url"
             )
         }
-        return try SignInClient(try endpoint.parse(APIEndpoint.parse), authoritiesFile: try source.read("ca-bundle", SettingParser.path))
+        return try SignInClient(
+            try endpoint.parse(APIEndpoint.parse), authoritiesFile: try source.read("ca-bundle", SettingParser.path))
     }
 }

@@ -25,12 +25,20 @@ package struct LogoutCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let (profile, source) = try options.read()
-        guard profile.values != nil else { throw CommandFailure(description: "'\(profile.configFile)' lacks \(profile.displayName); give --profile") }
-        guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else { return show(profile, ended: nil) }
-        guard !token.isIssuedByAWS else { throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; run 'aws logout'") }
+        guard profile.values != nil else {
+            throw CommandFailure(description: "'\(profile.configFile)' lacks \(profile.displayName); give --profile")
+        }
+        guard let cache = profile.cache, let token = try await cache.read(advice: "delete it") else {
+            return show(profile, ended: nil)
+        }
+        guard !token.isIssuedByAWS else {
+            throw CommandFailure(description: "\(profile.displayName) is signed in to AWS; run 'aws logout'")
+        }
         // Prefer the profile's endpoint to the environment's, which may name another cluster that does not know the
         // session.
-        let endpoint = options.endpointUrl == nil ? profile.rawSetting("endpoint-url") ?? source.given("endpoint-url") : source.given("endpoint-url")
+        let endpoint =
+            options.endpointUrl == nil
+            ? profile.rawSetting("endpoint-url") ?? source.given("endpoint-url") : source.given("endpoint-url")
         let server = try profile.server(endpoint, source)
         var failure: ClientFailure?
         do throws(ClientFailure) {
@@ -42,14 +50,18 @@ package struct LogoutCommand: AsyncParsableCommand {
         try await cache.remove()
         if let failure {
             throw CommandFailure(
-                description: "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
+                description:
+                    "the session's file is deleted, but the session was not ended, so copies of its credentials or file work until they "
                     + "expire or an operator runs 'conclave sign-in end': \(failure)")
         }
         show(profile, ended: cache.session)
     }
 
     private func show(_ profile: LoginProfile, ended session: String?) {
-        let text = session.map { "Ended the session \($0.asOneLine).\n" } ?? "The profile \(profile.name.asOneLine) is not signed in.\n"
-        FileHandles.print(options.format == .json ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : text)
+        let text =
+            session.map { "Ended the session \($0.asOneLine).\n" }
+            ?? "The profile \(profile.name.asOneLine) is not signed in.\n"
+        FileHandles.print(
+            options.format == .json ? JSONText.line(Outcome(profile: profile.name, endedSession: session)) : text)
     }
 }

@@ -15,16 +15,19 @@ struct ProfileEdit {
     ///   signs in.
     init(_ profile: LoginProfile, _ source: ClientSettingsSource, endpoint: APIEndpoint) throws {
         guard let region = try source.read("region", ClientSettings.region) else {
-            throw CommandFailure(description: "\(profile.displayName) names no region: give the cluster's with --region")
+            throw CommandFailure(
+                description: "\(profile.displayName) names no region: give the cluster's with --region")
         }
         let authorities = try source.read("ca-bundle", Self.absolutePath)
-        settings = [("region", region), ("endpoint_url", endpoint.url)] + (authorities.map { [("ca_bundle", $0)] } ?? [])
+        settings =
+            [("region", region), ("endpoint_url", endpoint.url)] + (authorities.map { [("ca_bundle", $0)] } ?? [])
         self.profile = profile
         self.endpoint = endpoint
         path = realpath(profile.configFile, nil).map(Self.consumeCString) ?? profile.configFile
         var status = stat()
         if lstat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
-            throw CommandFailure(description: "'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
+            throw CommandFailure(
+                description: "'\(profile.configFile)' is not a regular file; name one in AWS_CONFIG_FILE")
         }
         try SharedFolder.create(directory)
         // Check that the file is writable on the first sign-in only; later ones may not need to change it.
@@ -55,7 +58,9 @@ struct ProfileEdit {
         let section = SharedConfig.section(ofProfile: profile.name)
         let values = old.values(in: section) ?? [:]
         var config = old
-        for (name, value) in settings where values[name, default: ""].isEmpty { config.set(name, to: value, in: section) }
+        for (name, value) in settings where values[name, default: ""].isEmpty {
+            config.set(name, to: value, in: section)
+        }
         if values["services"] == nil {
             // An existing `services` section of that name belongs to other profiles, so pick an unused name.
             var name = profile.name

@@ -27,9 +27,11 @@ struct ClaimedInvocation: Sendable {
     private(set) var variables: [String: String] = [:]
 
     init?(_ json: JSONValue) {
-        guard let id = json["Id"]?.text, let payload = json["Payload"]?.text, let function = json["Function"], let key = json["Credentials"],
+        guard let id = json["Id"]?.text, let payload = json["Payload"]?.text, let function = json["Function"],
+            let key = json["Credentials"],
             let name = function["FunctionName"]?.text, let arn = function["FunctionArn"]?.text,
-            let timeout = function["Timeout"]?.integer(in: 1...900), let memory = function["MemorySize"]?.integer(in: 1...1 << 20),
+            let timeout = function["Timeout"]?.integer(in: 1...900),
+            let memory = function["MemorySize"]?.integer(in: 1...1 << 20),
             let keyID = key["AccessKeyId"]?.text, let secret = key["SecretAccessKey"]?.text
         else { return nil }
         self.id = id
@@ -39,7 +41,8 @@ struct ClaimedInvocation: Sendable {
         timeoutSeconds = timeout
         memoryMiB = memory
         isTest = if case .bool(true)? = json["IsTest"] { true } else { false }
-        credentials = AccessCredentials(accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
+        credentials = AccessCredentials(
+            accessKeyID: keyID, secret: SecretBytes(utf8: secret), sessionToken: key["SessionToken"]?.text)
         claimDeadline = .now + .seconds(timeout + Self.marginSeconds)
         runtime = function["Runtime"]?.text ?? ""
         handler = function["Handler"]?.text ?? ""
@@ -52,13 +55,19 @@ struct ClaimedInvocation: Sendable {
     /// The ARN of the secret being rotated. Nil for a direct invocation: its caller cannot know the invocation ID in
     /// advance, and so cannot forge `RotationToken`.
     var rotatedSecretARN: String? {
-        guard let event = SecretObject(SecretBytes(utf8: payload)), event.string("RotationToken") == id else { return nil }
+        guard let event = SecretObject(SecretBytes(utf8: payload)), event.string("RotationToken") == id else {
+            return nil
+        }
         return event.string("SecretId")
     }
 
-    var rotationStep: String? { rotatedSecretARN == nil ? nil : isTest ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step") }
+    var rotationStep: String? {
+        rotatedSecretARN == nil ? nil : isTest ? "check" : SecretObject(SecretBytes(utf8: payload))?.string("Step")
+    }
 
-    var timeoutFailure: FunctionFailure { FunctionFailure("Sandbox.Timedout", "Task timed out after \(timeoutSeconds).00 seconds") }
+    var timeoutFailure: FunctionFailure {
+        FunctionFailure("Sandbox.Timedout", "Task timed out after \(timeoutSeconds).00 seconds")
+    }
 
     /// Reads a Boolean environment variable of the function. Accepts the same spellings of true as AWS's rotation
     /// templates.
@@ -73,6 +82,8 @@ struct ClaimedInvocation: Sendable {
 
     func number(_ name: String, in range: ClosedRange<Int>) throws(FunctionFailure) -> Int? {
         guard let text = variables[name] else { return nil }
-        do { return try SettingParser.number(in: range)(text) } catch { throw .configuration("The function's variable \(name) \(error.reason).") }
+        do { return try SettingParser.number(in: range)(text) } catch {
+            throw .configuration("The function's variable \(name) \(error.reason).")
+        }
     }
 }

@@ -15,13 +15,17 @@ struct FunctionDispatcher: Sendable {
         // The timeout of uploaded code starts only once the code is fetched and running, so only the claim limits it
         // here.
         let isProgram = !invocation.handler.hasPrefix(BuiltInFunction.prefix)
-        let deadline = isProgram ? invocation.claimDeadline - Self.reportMargin : .now + .seconds(invocation.timeoutSeconds)
+        let deadline =
+            isProgram ? invocation.claimDeadline - Self.reportMargin : .now + .seconds(invocation.timeoutSeconds)
         do {
             return try await withDeadline(deadline, orThrow: invocation.timeoutFailure) {
                 isProgram ? try await programs.run(invocation) : try await runBuiltIn(invocation)
             }
         } catch {
-            if Task.isCancelled { return FunctionOutcome(FunctionFailure("Runner.Stopped", "The runner was stopped while the function ran.")) }
+            if Task.isCancelled {
+                return FunctionOutcome(
+                    FunctionFailure("Runner.Stopped", "The runner was stopped while the function ran."))
+            }
             return FunctionOutcome(error as? FunctionFailure ?? .unavailable("The runner has failed: \(error)."))
         }
     }
@@ -32,11 +36,13 @@ struct FunctionDispatcher: Sendable {
         case .url: return try await urls.run(invocation)
         case .generated: recipe = GeneratedRecipe()
         case .postgreSQLSingleUser: recipe = DatabaseRecipe(engine: .postgresql, users: .single, helper: helper)
-        case .postgreSQLAlternatingUsers: recipe = DatabaseRecipe(engine: .postgresql, users: .alternating, helper: helper)
+        case .postgreSQLAlternatingUsers:
+            recipe = DatabaseRecipe(engine: .postgresql, users: .alternating, helper: helper)
         case .mySQLSingleUser: recipe = DatabaseRecipe(engine: .mysql, users: .single, helper: helper)
         case .mySQLAlternatingUsers: recipe = DatabaseRecipe(engine: .mysql, users: .alternating, helper: helper)
         case .valkey: recipe = ValkeyRecipe(helper: helper)
-        case nil: throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
+        case nil:
+            throw FunctionFailure("Runtime.HandlerNotFound", "This runner has no function '\(invocation.handler)'.")
         }
         return FunctionOutcome(message: try await RotatingSecret(invocation, cluster: cluster).perform(recipe))
     }

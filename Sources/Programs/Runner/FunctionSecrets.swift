@@ -12,7 +12,8 @@ struct FunctionSecrets: Sendable {
     func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
         let answer = try await cluster.call(operation, as: credentials, write)
         guard answer.status == 200 else {
-            throw FunctionFailure(answer.code ?? "Unknown", "\(operation): \(answer.message ?? "status \(answer.status)")")
+            throw FunctionFailure(
+                answer.code ?? "Unknown", "\(operation): \(answer.message ?? "status \(answer.status)")")
         }
         return answer
     }

@@ -49,18 +49,24 @@ final class RunnerClient: Sendable {
     ///   - function: An invocation's credentials, for a Secrets Manager operation; nil for the runner's own operations.
     ///   - write: Writes the members of the request, which must be idempotent.
     /// - Returns: The response, which may be an error response.
-    func call(_ operation: String, as function: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
+    func call(_ operation: String, as function: AccessCredentials? = nil, _ write: (inout JSONWriter) -> Void)
+        async throws -> SecretsAnswer
+    {
         var failures = 0
         while true {
             try Task.checkCancellation()
-            do { return try await callOnce(operation, as: function, write) } catch { guard error.isRetryable else { throw error } }
+            do { return try await callOnce(operation, as: function, write) } catch {
+                guard error.isRetryable else { throw error }
+            }
             failures += 1
             try await Task.sleep(for: backoff(after: failures))
         }
     }
 
     /// The delay before a retry: zero until every node has been tried, then growing to at most a second.
-    func backoff(after failures: Int) -> Swift.Duration { .milliseconds(min(failures / endpoints.count, 10) * .random(in: 50...100)) }
+    func backoff(after failures: Int) -> Swift.Duration {
+        .milliseconds(min(failures / endpoints.count, 10) * .random(in: 50...100))
+    }
 
     /// Sends the request to one node. On failure, the next call goes to the next node.
     func callOnce(
@@ -71,9 +77,12 @@ final class RunnerClient: Sendable {
             let credentials = if let function { function } else { try await ownCredentials(from: node) }
             let connection = try await connection(to: node)
             let answer = try await connection.call(
-                operation, of: function == nil ? "Conclave" : "secretsmanager", as: credentials, region: settings.region, write)
+                operation, of: function == nil ? "Conclave" : "secretsmanager", as: credentials,
+                region: settings.region, write)
             await returnToPool(connection, to: node)
-            guard answer.status < 500, !answer.isThrottled else { throw ClientFailure(busy: endpoints[node], refusal: answer.refusal) }
+            guard answer.status < 500, !answer.isThrottled else {
+                throw ClientFailure(busy: endpoints[node], refusal: answer.refusal)
+            }
             // Drop the cached credentials, since the access key may have been replaced.
             if function == nil, answer.status != 200 { state.withLock { $0.credentials = nil } }
             return answer
@@ -84,7 +93,10 @@ final class RunnerClient: Sendable {
     }
 
     private func ownCredentials(from node: Int) async throws(ClientFailure) -> AccessCredentials {
-        if let cached = state.withLock({ $0.credentials }), cached.isValid(at: WallClock.seconds + Self.renewalSeconds) { return cached }
+        if let cached = state.withLock({ $0.credentials }), cached.isValid(at: WallClock.seconds + Self.renewalSeconds)
+        {
+            return cached
+        }
         let new = try await CredentialsFetcher(settings: settings.withEndpoint(endpoints[node])).fetch()
         state.withLock { $0.credentials = new }
         return new
@@ -94,7 +106,8 @@ final class RunnerClient: Sendable {
         while let pooled = state.withLock({ $0.node == node ? $0.idle.popLast() : nil }) {
             if pooled.isOpen { return pooled }
         }
-        return try await HTTPSConnection.open(endpoints[node], authoritiesFile: settings.authoritiesFile, answerTimeout: Self.answerTimeout)
+        return try await HTTPSConnection.open(
+            endpoints[node], authoritiesFile: settings.authoritiesFile, answerTimeout: Self.answerTimeout)
     }
 
     private func returnToPool(_ connection: HTTPSConnection, to node: Int) async {
@@ -109,9 +122,10 @@ final class RunnerClient: Sendable {
     private func failOver(_ node: Int) {
         let idle: [HTTPSConnection] = state.withLock { state in
             guard state.node == node else { return [] }
-            defer { 
-            state.node = (node + 1) % endpoints.count
-            state.idle = [] }
+            defer {
+                state.node = (node + 1) % endpoints.count
+                state.idle = []
+            }
             return state.idle
         }
         // Close in the background, since a hung node would block the shutdown of the connection.

@@ -55,8 +55,11 @@ package struct RunnerCommand: AsyncParsableCommand {
         let grace = try number(shutdownGraceSeconds, "--shutdown-grace-seconds", 0...900)
         let cluster = try RunnerClient(try identity.source())
         let functions = try await makeFunctions(cluster, logger)
-        await RunnerLoop(cluster: cluster, functions: functions, functionNames: function, concurrency: concurrency, events: events, logger: logger)
-            .run(grace: .seconds(grace))
+        await RunnerLoop(
+            cluster: cluster, functions: functions, functionNames: function, concurrency: concurrency, events: events,
+            logger: logger
+        )
+        .run(grace: .seconds(grace))
     }
 
     private func makeFunctions(_ cluster: RunnerClient, _ logger: Logger) async throws -> FunctionDispatcher {
@@ -66,18 +69,23 @@ package struct RunnerCommand: AsyncParsableCommand {
             trustFile: trustFile, processesMax: try number(processesMax, "--processes-max", 16...1_024),
             temporaryBytes: try number(tmpMib, "--tmp-mib", 1...10_240) << 20)
         let python = await HostPython.find(host.python ?? "python3")
-        if host.python != nil, case .failure(let failure) = python { throw CommandFailure(description: failure.message) }
+        if host.python != nil, case .failure(let failure) = python {
+            throw CommandFailure(description: failure.message)
+        }
         let directory = try RawSetting(text: workDir, origin: "--work-dir").parse(SettingParser.path)
         try DurableFile.makeDirectory(directory)
         try SandboxView.checkHidden([directory] + cluster.identityFiles, besides: (try? python.get().paths) ?? [])
         try DirectoryLock.take(in: directory, of: "functions", else: "give each runner a directory of its own")
-        let cache = try await CodeCache(in: directory, byteCountMax: cacheBytes, unpacker: CodeUnpacker(cluster: cluster, sandbox: sandbox))
+        let cache = try await CodeCache(
+            in: directory, byteCountMax: cacheBytes, unpacker: CodeUnpacker(cluster: cluster, sandbox: sandbox))
         do { try await sandbox.check() } catch {
             logger.warning("programs and database functions will fail", metadata: ["reason": "\(error)"])
         }
         return FunctionDispatcher(
-            cluster: cluster, programs: ProgramFunction(cluster: cluster, sandbox: sandbox, cache: cache, python: python),
-            urls: URLFunction(cluster: cluster, hosts: hosts, trustFile: trustFile), helper: DatabaseHelper(sandbox: sandbox))
+            cluster: cluster,
+            programs: ProgramFunction(cluster: cluster, sandbox: sandbox, cache: cache, python: python),
+            urls: URLFunction(cluster: cluster, hosts: hosts, trustFile: trustFile),
+            helper: DatabaseHelper(sandbox: sandbox))
     }
 
     private func number(_ text: String, _ option: String, _ range: ClosedRange<Int>) throws(CommandFailure) -> Int {

@@ -10,7 +10,10 @@ package struct RunnerHostOptions: ParsableArguments {
     @Option(help: "PEM file of the authorities to trust for databases and URLs. (default: those of the system)")
     var trustFile: String?
 
-    @Option(help: "HOST or HOST:PORT that URL functions may call; *.DOMAIN for all below it. Can be repeated. (default: none)")
+    @Option(
+        help:
+            "HOST or HOST:PORT that URL functions may call; *.DOMAIN for all below it. Can be repeated. (default: none)"
+    )
     var allowUrlHost: [String] = []
 
     package init() {}
@@ -19,7 +22,9 @@ package struct RunnerHostOptions: ParsableArguments {
         if let trustFile {
             let text = try TextFile.readPEM(trustFile)
             guard (try? TLSContext.apiClient(trusting: text)) != nil, !text.contains("PRIVATE KEY-----") else {
-                throw CommandFailure(description: "'\(trustFile)' (--trust-file) must hold certificates and no key: every function can read it")
+                throw CommandFailure(
+                    description:
+                        "'\(trustFile)' (--trust-file) must hold certificates and no key: every function can read it")
             }
         }
         let entries = allowUrlHost.flatMap { RawSetting(text: $0, origin: "--allow-url-host").items }

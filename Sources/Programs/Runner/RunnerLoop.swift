@@ -74,7 +74,9 @@ struct RunnerLoop: Sendable {
         while !events.isStopping {
             do throws(ClientFailure) {
                 let invocations = try await poll(count, receipt)
-                if failures > 0 { logger.notice("the cluster answers again", metadata: ["node": "\(cluster.endpoint.url)"]) }
+                if failures > 0 {
+                    logger.notice("the cluster answers again", metadata: ["node": "\(cluster.endpoint.url)"])
+                }
                 return invocations
             } catch {
                 if !Task.isCancelled, lastWarning.map({ ContinuousClock.now - $0 > .seconds(30) }) ?? true {
@@ -100,7 +102,9 @@ struct RunnerLoop: Sendable {
             throw ClientFailure(status: answer.status, code: answer.code, message: answer.message)
         }
         let invocations = listed.compactMap(ClaimedInvocation.init)
-        if invocations.count < listed.count { logger.error("the cluster gives invocations that this version cannot read") }
+        if invocations.count < listed.count {
+            logger.error("the cluster gives invocations that this version cannot read")
+        }
         return invocations
     }
 
@@ -114,23 +118,31 @@ struct RunnerLoop: Sendable {
             // the claim expires.
             problem = await Task { await report(outcome, of: invocation, until: .now + Self.finalReportTimeout) }.value
         }
-        if let problem { logger.warning("cannot report an invocation", metadata: ["invocation": "\(invocation.id)", "reason": "\(problem)"]) }
+        if let problem {
+            logger.warning(
+                "cannot report an invocation", metadata: ["invocation": "\(invocation.id)", "reason": "\(problem)"])
+        }
     }
 
     private func log(_ outcome: FunctionOutcome, of invocation: ClaimedInvocation, after time: Swift.Duration) {
-        var fields: Logger.Metadata = ["function": "\(invocation.name)", "invocation": "\(invocation.id)", "ms": "\(Int(time / .milliseconds(1)))"]
+        var fields: Logger.Metadata = [
+            "function": "\(invocation.name)", "invocation": "\(invocation.id)", "ms": "\(Int(time / .milliseconds(1)))",
+        ]
         fields["secret"] = invocation.rotatedSecretARN.map { "\($0)" }
         fields["step"] = invocation.rotationStep.map { "\($0)" }
         guard outcome.isError else { return logger.info("an invocation succeeded", metadata: fields) }
         // Log nothing from an error reported by the function, not even its type, since the function controls both.
         let elsewhere = invocation.rotatedSecretARN == nil ? "its caller gets it" : "'conclave rotation show' has it"
-        let reason = outcome.failure.map { "\($0.type): \($0.message)" } ?? "the function has reported an error; \(elsewhere)"
+        let reason =
+            outcome.failure.map { "\($0.type): \($0.message)" } ?? "the function has reported an error; \(elsewhere)"
         fields["reason"] = "\(reason)"
         logger.warning("an invocation failed", metadata: fields)
     }
 
     /// - Returns: The reason if reporting failed; otherwise nil.
-    private func report(_ outcome: FunctionOutcome, of invocation: ClaimedInvocation, until deadline: ContinuousClock.Instant) async -> String? {
+    private func report(
+        _ outcome: FunctionOutcome, of invocation: ClaimedInvocation, until deadline: ContinuousClock.Instant
+    ) async -> String? {
         do {
             let answer = try await withDeadline(deadline, orThrow: ClientFailure("no node answered in time")) {
                 try await cluster.call("CompleteInvocation") { json in

@@ -15,7 +15,8 @@ enum DatabaseHelperMain {
         do {
             let request = try Request(json: readInput())
             switch request.engine {
-            case .postgresql where request.current.isRedshift: printResult(try RotationSteps<RedshiftSession>(request: request).perform())
+            case .postgresql where request.current.isRedshift:
+                printResult(try RotationSteps<RedshiftSession>(request: request).perform())
             case .postgresql: printResult(try RotationSteps<PostgreSQLSession>(request: request).perform())
             case .mysql: printResult(try RotationSteps<MySQLSession>(request: request).perform())
             case .valkey: printResult(try ValkeySteps(request: request).perform())
@@ -28,7 +29,8 @@ enum DatabaseHelperMain {
 
     private static func readInput() throws(Failure) -> Data {
         guard CommandLine.arguments.count == 1, isatty(STDIN_FILENO) == 0 else {
-            throw Failure(.request, "this program is started by `conclave function runner`; try `conclave rotation check`")
+            throw Failure(
+                .request, "this program is started by `conclave function runner`; try `conclave rotation check`")
         }
         var data = Data()
         var buffer = [UInt8](repeating: 0, count: 16_384)

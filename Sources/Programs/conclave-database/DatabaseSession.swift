@@ -59,9 +59,12 @@ extension DatabaseSession {
                 return try Self(login, authorities: nil)
             }
         } catch {
-            let isTLSError = error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
-            let advice = ". The certificate must name the host, and its authority be in the runner's --trust-file; \"ssl\": false does without TLS"
-            var failure = Failure(error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? advice : "")")
+            let isTLSError =
+                error.stage == .connection && (error.reason.contains("SSL") || error.reason.contains("certificate"))
+            let advice =
+                ". The certificate must name the host, and its authority be in the runner's --trust-file; \"ssl\": false does without TLS"
+            var failure = Failure(
+                error.stage, "\(label) at \(login.server): \(error.reason)\(isTLSError ? advice : "")")
             failure.isWrongPassword = error.isWrongPassword
             throw failure
         }

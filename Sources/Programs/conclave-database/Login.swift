@@ -23,14 +23,20 @@ struct Login {
     /// - Parameter name: How error messages refer to the value.
     init(_ value: DatabaseSecret?, named name: String, for engine: Engine) throws(Failure) {
         guard let members = value?.members else { throw Failure(.secret, "\(name) is missing") }
-        func invalidField(_ key: String, _ rule: String) -> Failure { Failure(.secret, "\"\(key)\" in \(name) must be \(rule)") }
+        func invalidField(_ key: String, _ rule: String) -> Failure {
+            Failure(.secret, "\"\(key)\" in \(name) must be \(rule)")
+        }
         func text(_ key: String) throws(Failure) -> String {
             guard let member = members[key] else { throw Failure(.secret, "\(name) has no \"\(key)\"") }
-            guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else { throw invalidField(key, "text, not empty and without NUL") }
+            guard case .text(let text) = member, !text.isEmpty, !text.utf8.contains(0) else {
+                throw invalidField(key, "text, not empty and without NUL")
+            }
             return text
         }
 
-        guard engine.names.contains(try text("engine")) else { throw invalidField("engine", "one of \(engine.names.joined(separator: ", "))") }
+        guard engine.names.contains(try text("engine")) else {
+            throw invalidField("engine", "one of \(engine.names.joined(separator: ", "))")
+        }
         isRedshift = value?.isRedshift == true
         host = try text("host")
         // The client libraries would also accept a socket path or a list of hosts.
@@ -81,11 +87,13 @@ struct Login {
 
     private static func isHost(_ text: String) -> Bool {
         var address = in6_addr()
-        return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) } || inet_pton(AF_INET6, text, &address) == 1
+        return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
+            || inet_pton(AF_INET6, text, &address) == 1
     }
 
     private static func isLoopback(_ host: String) -> Bool {
         var address = in_addr()
-        return host == "localhost" || host == "::1" || (inet_pton(AF_INET, host, &address) == 1 && UInt32(bigEndian: address.s_addr) >> 24 == 127)
+        return host == "localhost" || host == "::1"
+            || (inet_pton(AF_INET, host, &address) == 1 && UInt32(bigEndian: address.s_addr) >> 24 == 127)
     }
 }

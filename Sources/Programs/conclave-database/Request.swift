@@ -53,7 +53,9 @@ struct DatabaseSecret: Decodable {
         case text(String), number(Int), flag(Bool), other
 
         init(from decoder: any Decoder) {
-            self = (try? .text(String(from: decoder))) ?? (try? .flag(Bool(from: decoder))) ?? (try? .number(Int(from: decoder))) ?? .other
+            self =
+                (try? .text(String(from: decoder))) ?? (try? .flag(Bool(from: decoder)))
+                ?? (try? .number(Int(from: decoder))) ?? .other
         }
     }
 

@@ -25,7 +25,8 @@ struct RotationSteps<Database: DatabaseSession> {
         if label != "AWSCURRENT" { try session.checkNoSameNameAccount(has: current.password) }
         let isSet = label == "AWSPENDING" && !session.isPasswordExpired
         if !isSet { try session.setOwnPassword(pending.password) }
-        return report(isSet ? "The new password is set already." : "The new password is set.", try session.retireOldPassword())
+        return report(
+            isSet ? "The new password is set already." : "The new password is set.", try session.retireOldPassword())
     }
 
     /// Never logs in as the other user: its new password fails until it is set, and servers count failed logins.
@@ -34,7 +35,8 @@ struct RotationSteps<Database: DatabaseSession> {
         let administrator = try Database.open(administrator(), as: "the administrator")
         // Log in as the current user first: naming a user in a secret must not be enough to make the administrator act
         // on it.
-        return report("The new password is set.", try administrator.prepare(pending, like: logIn(current, "AWSCURRENT")))
+        return report(
+            "The new password is set.", try administrator.prepare(pending, like: logIn(current, "AWSCURRENT")))
     }
 
     private func test() throws(Failure) -> String {
@@ -52,17 +54,25 @@ struct RotationSteps<Database: DatabaseSession> {
             // A rotation that is failing may have set its password already.
             let (session, label) = try logInAsSingleUser(pending: try? pending(), triesPrevious: false)
             if label != "AWSCURRENT" { try session.checkNoSameNameAccount(has: current.password) }
-            let notes = label == "AWSCURRENT" ? [] : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
-            return report("\(connectionSummary(session, label)) Rights: the user may change its password.", try notes + session.dryRunSetOwnPassword())
+            let notes =
+                label == "AWSCURRENT"
+                ? [] : ["the database has the password of AWSPENDING and refuses AWSCURRENT: retry the rotation"]
+            return report(
+                "\(connectionSummary(session, label)) Rights: the user may change its password.",
+                try notes + session.dryRunSetOwnPassword())
         }
         let administrator = try administrator()
         let session = try logIn(current, "AWSCURRENT")
-        let notes = try Database.open(administrator, as: "the administrator").dryRunPrepare(current.alternateUser, like: session)
-        return report("\(connectionSummary(session, "AWSCURRENT")) Rights: the administrator may set up the other user.", notes)
+        let notes = try Database.open(administrator, as: "the administrator").dryRunPrepare(
+            current.alternateUser, like: session)
+        return report(
+            "\(connectionSummary(session, "AWSCURRENT")) Rights: the administrator may set up the other user.", notes)
     }
 
     /// Appends the notes to a step's message. The cluster stores the message from the first "Note: " onward.
-    private func report(_ done: String, _ notes: Notes) -> String { done + notes.map { " Note: \(Failure.oneLine($0))." }.joined() }
+    private func report(_ done: String, _ notes: Notes) -> String {
+        done + notes.map { " Note: \(Failure.oneLine($0))." }.joined()
+    }
 
     // MARK: Logging in
 
@@ -75,7 +85,9 @@ struct RotationSteps<Database: DatabaseSession> {
     /// Tries the current password first, so that a normal rotation causes no failed login. Then tries the pending
     /// password, which an earlier attempt may have set, and the previous one, in case the secret was given a password
     /// that never reached the database. Moves on only after a wrong-password error, and tries no password twice.
-    private func logInAsSingleUser(pending: Login?, triesPrevious: Bool = true) throws(Failure) -> (Database, label: String) {
+    private func logInAsSingleUser(pending: Login?, triesPrevious: Bool = true) throws(Failure) -> (
+        Database, label: String
+    ) {
         let refusal: Failure
         do throws(Failure) {
             return (try logIn(current, "AWSCURRENT"), "AWSCURRENT")
@@ -101,26 +113,32 @@ struct RotationSteps<Database: DatabaseSession> {
     private func pending() throws(Failure) -> Login {
         let pending = try loginOnSameServer(request.pending, named: "AWSPENDING")
         let expected = request.users == .single ? current.user : current.alternateUser
-        guard pending.hasUser(expected) else { throw Failure(.secret, "AWSPENDING names another user than '\(expected)'") }
+        guard pending.hasUser(expected) else {
+            throw Failure(.secret, "AWSPENDING names another user than '\(expected)'")
+        }
         return pending
     }
 
     /// The previous password with the current connection settings, so that an old version cannot turn TLS off.
     private var previous: Login? {
-        guard let previous = try? loginOnSameServer(request.previous, named: "AWSPREVIOUS"), previous.hasUser(current.user) else { return nil }
+        guard let previous = try? loginOnSameServer(request.previous, named: "AWSPREVIOUS"),
+            previous.hasUser(current.user)
+        else { return nil }
         var login = current
         login.password = previous.password
         return login
     }
 
     private func administrator() throws(Failure) -> Login {
-        var administrator = try loginOnSameServer(request.administrator, named: "the administrator's secret (\"masterarn\")")
+        var administrator = try loginOnSameServer(
+            request.administrator, named: "the administrator's secret (\"masterarn\")")
         guard !administrator.hasUser(current.user), !administrator.hasUser(current.alternateUser) else {
             throw Failure(.secret, "the administrator is one of the two users, and would lose its own password")
         }
         // Otherwise anyone who can write the user's secret could choose which statements the administrator runs.
         guard administrator.isRedshift == current.isRedshift else {
-            throw Failure(.secret, "\"engine\" must be redshift in both AWSCURRENT and the administrator's secret, or in neither")
+            throw Failure(
+                .secret, "\"engine\" must be redshift in both AWSCURRENT and the administrator's secret, or in neither")
         }
         // PostgreSQL requires a database to log in.
         if request.engine == .postgresql, administrator.database == nil { administrator.database = current.database }

@@ -10,7 +10,8 @@ internal import Seals
 /// runs.
 struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Check whether a node can start with these settings, and list the settings given.",
+        commandName: "check",
+        abstract: "Check whether a node can start with these settings, and list the settings given.",
         discussion: """
             Takes the options of 'conclave serve', and reads the files that they name: certificates, the seal key, and the keys of the data directory. \
             Nothing is changed, and the node may run meanwhile.
@@ -34,12 +35,18 @@ struct CheckCommand: AsyncParsableCommand {
     func run() async throws {
         let source = try flags.source()
         let settings = try ServeSettings(source)
-        if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) { try S3Settings(source).checkFiles() }
+        if ["snapshot-url", "audit-archive-url"].contains(where: { source.rawSetting($0) != nil }) {
+            try S3Settings(source).checkFiles()
+        }
         try await check(settings)
-        let given = ServeSettings.names.compactMap { name in source.rawSetting(name).map { Setting(setting: name, value: $0.text, from: $0.origin) } }
+        let given = ServeSettings.names.compactMap { name in
+            source.rawSetting(name).map { Setting(setting: name, value: $0.text, from: $0.origin) }
+        }
         switch format {
         case .json: FileHandles.print(JSONText.line(given))
-        case .text: FileHandles.print(TextTable.text(["SETTING", "VALUE", "FROM"], given.map { [$0.setting, $0.value, $0.from] }))
+        case .text:
+            FileHandles.print(
+                TextTable.text(["SETTING", "VALUE", "FROM"], given.map { [$0.setting, $0.value, $0.from] }))
         }
         for name in EnvironmentVariables.unknown(among: EnvironmentVariables.names, settings: ServeSettings.names) {
             FileHandles.printToStandardError("The variable \(name) is not a setting and is ignored.")
@@ -48,9 +55,12 @@ struct CheckCommand: AsyncParsableCommand {
 
     /// Reads and validates everything that a node reads at startup before it changes anything.
     private func check(_ settings: ServeSettings) async throws {
-        if let files = settings.certificateFiles { _ = try NodeCertificate.load(certificate: files.certificate, key: files.key) }
+        if let files = settings.certificateFiles {
+            _ = try NodeCertificate.load(certificate: files.certificate, key: files.key)
+        }
         guard settings.port == 0 || (settings.host, settings.port) != (settings.peerHost, settings.peerPort) else {
-            throw CommandFailure(description: "listen and peer-listen are the same address; give each a port of its own")
+            throw CommandFailure(
+                description: "listen and peer-listen are the same address; give each a port of its own")
         }
         let directory = DataDirectory(path: settings.dataDirectory)
         guard directory.hasNode || settings.joinAddresses.isEmpty else {
@@ -66,9 +76,15 @@ struct CheckCommand: AsyncParsableCommand {
             return FileHandles.printToStandardError("The node is closed; it waits for 'conclave operator open'.")
         }
         var keyring = try shares.key(for: sealed.labels).map { try sealed.open(with: $0) }
-        if keyring == nil { keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID).openByFiles(sealed) }
+        if keyring == nil {
+            keyring = try await SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: sealed.clusterID).openByFiles(
+                sealed)
+        }
         // This is not an error: the node must start before it can be unsealed.
-        guard let keyring else { return FileHandles.printToStandardError("No file opens the node's keys; at its start it waits for one of its other seals.") }
+        guard let keyring else {
+            return FileHandles.printToStandardError(
+                "No file opens the node's keys; at its start it waits for one of its other seals.")
+        }
         _ = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
     }
 }

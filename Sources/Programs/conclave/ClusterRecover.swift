@@ -16,7 +16,9 @@ internal import struct Raft.NodeID
 /// ``acceptsLoss``.
 struct ClusterRecover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "recover", abstract: "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
+        commandName: "recover",
+        abstract:
+            "After the loss of a majority: show a surviving node's log position, and make that node the only member.",
         discussion: """
             For a node that is stopped. Run it on every survivor first: the one with the highest term, and in that term the highest index, knows \
             most. On that one, and on no other, run it again with --accept-data-loss. Then start it, and let new nodes join with empty data \
@@ -29,7 +31,9 @@ struct ClusterRecover: AsyncParsableCommand {
     @Option(help: "Directory of the survivor, which is stopped. (or CONCLAVE_DATA_DIR)")
     var dataDir: String?
     @OptionGroup var seal: SealOptions
-    @Flag(name: .customLong("accept-data-loss"), help: "Make this node the only member. Writes that only other nodes had are lost.")
+    @Flag(
+        name: .customLong("accept-data-loss"),
+        help: "Make this node the only member. Writes that only other nodes had are lost.")
     var acceptsLoss = false
     @Option(help: "Output: text or json.")
     var format = OutputFormat.text
@@ -42,14 +46,20 @@ struct ClusterRecover: AsyncParsableCommand {
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
         let store: StateStore
         do {
-            if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil { throw StateDamage(cause: damageRecord.cause) }
+            if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
+                throw StateDamage(cause: damageRecord.cause)
+            }
             store = try directory.openStore(keyring: keyring, region: try directory.region(), schema: Conclave.schema)
         } catch let damage as StateDamage {
-            throw CommandFailure(description: "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
+            throw CommandFailure(
+                description: "\(damage); recover another node, or use 'conclave operator snapshot restore --salvage'")
         }
         let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: 0)
         guard let ownRecord = try data.store.node(identity.node) else {
-            throw CommandFailure(description: "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot")
+            throw CommandFailure(
+                description:
+                    "node \(identity.node) never caught up with its cluster; recover another one, or restore a snapshot"
+            )
         }
         guard ownRecord.state == .active else {
             throw CommandFailure(description: "node \(identity.node) was removed from the cluster; recover another one")
@@ -57,12 +67,17 @@ struct ClusterRecover: AsyncParsableCommand {
         let refounding = Refounding(data)
         let survey = try refounding.survey()
         let others = try data.store.nodes().filter { $0.id != identity.node && survey.membership.isVoter($0.id) }
-        let answering = try await PeerProbe.answering(among: others, identity: identity, version: Release.version, logger: .quiet)
+        let answering = try await PeerProbe.answering(
+            among: others, identity: identity, version: Release.version, logger: .quiet)
         let plan = RecoveryPlan(identity.node, survey, answering: answering)
         if let obstacle = plan.blockedReason, acceptsLoss { throw CommandFailure(description: obstacle) }
         if acceptsLoss { try await refounding.takeOver(at: WallClock.now) }
-        let start = directory.startCommand(sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
-        FileHandles.print(format == .json ? JSONText.line(plan.report(isRecovered: acceptsLoss)) : plan.text(isRecovered: acceptsLoss, start: start))
+        let start = directory.startCommand(
+            sealKeyFile: sealPath, api: ownRecord.apiAddress, peers: ownRecord.peerAddress)
+        FileHandles.print(
+            format == .json
+                ? JSONText.line(plan.report(isRecovered: acceptsLoss))
+                : plan.text(isRecovered: acceptsLoss, start: start))
     }
 }
 
@@ -83,10 +98,13 @@ struct RecoveryPlan {
         let membership = survey.membership
         if membership.allVoters == [node] { return "node \(node) is the only member already; start it" }
         let alive = answering + [node]
-        func hasMajority(_ voters: [NodeID]) -> Bool { voters.isEmpty || voters.filter(alive.contains).count * 2 > voters.count }
+        func hasMajority(_ voters: [NodeID]) -> Bool {
+            voters.isEmpty || voters.filter(alive.contains).count * 2 > voters.count
+        }
         guard hasMajority(membership.voters), hasMajority(membership.outgoing) else { return nil }
         let (answer, they) = answering.count == 1 ? ("answers", "it is") : ("answer", "they are")
-        return "\(Self.list(answering)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"
+        return
+            "\(Self.list(answering)) \(answer). Together with this node \(they) a majority. Do not recover: start this node, and nothing is lost"
     }
 
     struct Report: Encodable {
@@ -108,8 +126,10 @@ struct RecoveryPlan {
 
     func report(isRecovered: Bool) -> Report {
         Report(
-            node: node.raw, lastEntry: Report.Position(term: survey.last.term.raw, index: survey.last.index.raw), committed: survey.commit.raw,
-            isDamaged: survey.isDamaged, voters: survey.membership.allVoters.map(\.raw), answering: answering.map(\.raw), obstacle: blockedReason,
+            node: node.raw, lastEntry: Report.Position(term: survey.last.term.raw, index: survey.last.index.raw),
+            committed: survey.commit.raw,
+            isDamaged: survey.isDamaged, voters: survey.membership.allVoters.map(\.raw),
+            answering: answering.map(\.raw), obstacle: blockedReason,
             isRecovered: isRecovered)
     }
 
@@ -127,7 +147,9 @@ struct RecoveryPlan {
             Voters: \(Self.list(survey.membership.allVoters)). Answering now: \(answering.isEmpty ? "none" : Self.list(answering)).
             \(survey.isDamaged ? "The log is damaged: entries that this node had confirmed are missing from its end.\n" : "")
             """
-        if let blockedReason { return facts + "\n\(blockedReason.prefix(1).uppercased())\(blockedReason.dropFirst()).\n" }
+        if let blockedReason {
+            return facts + "\n\(blockedReason.prefix(1).uppercased())\(blockedReason.dropFirst()).\n"
+        }
         return facts + """
 
             If the other voters are lost for good: run this on every survivor, and choose the one with the highest term, then the highest index.

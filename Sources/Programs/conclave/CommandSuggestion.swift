@@ -12,9 +12,14 @@ enum CommandSuggestion {
         var group = root
         var path = root._commandName
         for word in arguments.prefix(while: { !$0.hasPrefix("-") }) {
-            guard let subcommand = subcommands(of: group).first(where: { $0._commandName == word || $0.configuration.aliases.contains(word) }) else {
+            guard
+                let subcommand = subcommands(of: group).first(where: {
+                    $0._commandName == word || $0.configuration.aliases.contains(word)
+                })
+            else {
                 let meant = commands(meantBy: word, in: group).prefix(countMax).map { "'\(path) \($0)'" }
-                return meant.isEmpty ? nil : "'\(path)' has no command '\(word)'. Did you mean \(meant.joined(separator: " or "))?"
+                return meant.isEmpty
+                    ? nil : "'\(path)' has no command '\(word)'. Did you mean \(meant.joined(separator: " or "))?"
             }
             group = subcommand
             path = "\(path) \(word)"
@@ -22,7 +27,9 @@ enum CommandSuggestion {
         return nil
     }
 
-    private static func subcommands(of group: any ParsableCommand.Type) -> [any ParsableCommand.Type] { group.configuration.subcommands }
+    private static func subcommands(of group: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
+        group.configuration.subcommands
+    }
 
     /// Returns the group's commands that start with `word`; failing that, commands of that name one level down; failing
     /// that, commands with a similar spelling.
@@ -31,7 +38,9 @@ enum CommandSuggestion {
         let names = shown.map { $0._commandName }
         let prefixMatches = names.filter { !word.isEmpty && $0.hasPrefix(word) }
         guard prefixMatches.isEmpty else { return prefixMatches }
-        let parents = shown.filter { parent in subcommands(of: parent).contains { $0._commandName == word } }.map { $0._commandName }
+        let parents = shown.filter { parent in subcommands(of: parent).contains { $0._commandName == word } }.map {
+            $0._commandName
+        }
         // Several groups have a `list` or a `delete`; suggest the most commonly used group, `secret`, first.
         let below = (parents.filter { $0 == "secret" } + parents.filter { $0 != "secret" }).map { "\($0) \(word)" }
         return below.isEmpty ? Spelling.nearest(to: word, among: names) : below

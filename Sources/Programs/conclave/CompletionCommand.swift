@@ -32,15 +32,26 @@ struct CompletionCommand: ParsableCommand {
     func run() throws {
         if let shell, !install {
             let script = shell.script
-            return FileHandles.print(format == .json ? JSONText.line(Report(shell: shell.rawValue, script: script)) : script)
+            return FileHandles.print(
+                format == .json ? JSONText.line(Report(shell: shell.rawValue, script: script)) : script)
         }
-        guard let shell = shell ?? EnvironmentVariables.text("SHELL")?.split(separator: "/").last.flatMap({ Shell(rawValue: String($0)) }) else {
-            throw ValidationError("$SHELL is not bash, zsh or fish; name the shell: conclave completion --install SHELL")
+        guard
+            let shell = shell
+                ?? EnvironmentVariables.text("SHELL")?.split(separator: "/").last.flatMap({
+                    Shell(rawValue: String($0))
+                })
+        else {
+            throw ValidationError(
+                "$SHELL is not bash, zsh or fish; name the shell: conclave completion --install SHELL")
         }
         let file = try shell.startupFile()
         let changed = try Self.append(shell.startupLine, to: file)
-        let sentence = changed ? "Added completion to \(file). It works in every new shell." : "\(file) loads the completion already."
-        FileHandles.print(format == .json ? JSONText.line(Report(shell: shell.rawValue, file: file, changed: changed)) : sentence + "\n")
+        let sentence =
+            changed
+            ? "Added completion to \(file). It works in every new shell." : "\(file) loads the completion already."
+        FileHandles.print(
+            format == .json
+                ? JSONText.line(Report(shell: shell.rawValue, file: file, changed: changed)) : sentence + "\n")
     }
 
     /// Appends in place instead of replacing the file, because a startup file is often a link into a repository.
@@ -95,7 +106,10 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
         switch self {
         case .bash: Conclave.completionScript(for: .bash) + "\n\n" + Self.bashWrapper
         case .zsh: Conclave.completionScript(for: .zsh) + "\n"
-        case .fish: Conclave.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map(Self.addingFishGuard).joined()
+        case .fish:
+            Conclave.completionScript(for: .fish).split(separator: "\n", omittingEmptySubsequences: false).map(
+                Self.addingFishGuard
+            ).joined()
         }
     }
 
@@ -122,11 +136,14 @@ enum Shell: String, ExpressibleByArgument, CaseIterable {
     }
 
     func startupFile() throws(CommandFailure) -> String {
-        guard let home = EnvironmentVariables.text("HOME") else { throw CommandFailure(description: "HOME is not set; set it to your home directory") }
+        guard let home = EnvironmentVariables.text("HOME") else {
+            throw CommandFailure(description: "HOME is not set; set it to your home directory")
+        }
         return switch self {
         case .bash: home + "/.bashrc"
         case .zsh: (EnvironmentVariables.text("ZDOTDIR") ?? home) + "/.zshrc"
-        case .fish: (EnvironmentVariables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/conclave.fish"
+        case .fish:
+            (EnvironmentVariables.text("XDG_CONFIG_HOME") ?? home + "/.config") + "/fish/completions/conclave.fish"
         }
     }
 }

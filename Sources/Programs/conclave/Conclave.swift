@@ -23,11 +23,14 @@ struct Conclave: AsyncParsableCommand, Sendable {
         version: Release.version,
         subcommands: sorted(
             [
-                DevCommand.self, ServeCommand.self, CheckCommand.self, StatusCommand.self, ClusterGroup.self, AgentCommands.self, FunctionGroup.self,
+                DevCommand.self, ServeCommand.self, CheckCommand.self, StatusCommand.self, ClusterGroup.self,
+                AgentCommands.self, FunctionGroup.self,
                 ImportCommands.self, LoginCommand.self, LogoutCommand.self, OperatorGroup.self, SecretGroup.self,
                 RenderCommand.self, RunCommand.self, CompletionCommand.self,
             ] + capabilities.flatMap { $0.commands },
-            as: "dev login logout serve check status cluster account access region run render agent rotation function audit secret import operator"))
+            as:
+                "dev login logout serve check status cluster account access region run render agent rotation function audit secret import operator"
+        ))
 
     static func main() async {
         let startsProgram = RunCommand.rememberStart()
@@ -48,7 +51,9 @@ struct Conclave: AsyncParsableCommand, Sendable {
             let message = refusal ?? fullMessage(for: error, columns: nil)
             let status = exitCode(for: error)
             let text = status.isSuccess ? HelpText.endingWithExample(message, of: Self.self) : message
-            if !text.isEmpty { _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO) }
+            if !text.isEmpty {
+                _ = FileHandles.write(text + "\n", to: status.isSuccess ? STDOUT_FILENO : STDERR_FILENO)
+            }
             Glibc.exit(status.rawValue)
         }
     }
@@ -60,7 +65,8 @@ struct Conclave: AsyncParsableCommand, Sendable {
         } catch let error where message(for: error).hasPrefix("Unknown option '--endpoint-url") {
             throw ValidationError("--endpoint-url does not apply: \(DataDirectory.nodeOnlyHint), with --data-dir")
         } catch let error where !exitCode(for: error).isSuccess {
-            let suggestion = CommandSuggestion.message(for: Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
+            let suggestion = CommandSuggestion.message(
+                for: Array(Swift.CommandLine.arguments.dropFirst()), of: Self.self)
             throw suggestion.map { ValidationError($0) } ?? error
         }
     }
@@ -71,7 +77,8 @@ struct OperatorGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "operator", abstract: "Set up and maintain a node.",
         subcommands: sorted(
-            [OperatorInit.self, RotateKeys.self, RotateAuthority.self, Compact.self] + Conclave.capabilities.flatMap { $0.operatorCommands },
+            [OperatorInit.self, RotateKeys.self, RotateAuthority.self, Compact.self]
+                + Conclave.capabilities.flatMap { $0.operatorCommands },
             as: "init seal rotate-keys rotate-authority close open snapshot compact"))
 }
 
@@ -83,7 +90,8 @@ struct ClusterGroup: AsyncParsableCommand {
 
 struct SecretGroup: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "secret", abstract: "Read, write, find and delete secrets.", subcommands: SecretCommands.all + [SecretUsage.self])
+        commandName: "secret", abstract: "Read, write, find and delete secrets.",
+        subcommands: SecretCommands.all + [SecretUsage.self])
 }
 
 struct FunctionGroup: AsyncParsableCommand {
@@ -95,6 +103,8 @@ struct FunctionGroup: AsyncParsableCommand {
 /// Sorts commands into the order shown by `--help`. Commands missing from `names` come last.
 private func sorted(_ commands: [any ParsableCommand.Type], as names: String) -> [any ParsableCommand.Type] {
     let order = names.split(separator: " ").map(String.init)
-    func rank(_ command: any ParsableCommand.Type) -> Int { command.configuration.commandName.flatMap(order.firstIndex(of:)) ?? order.count }
+    func rank(_ command: any ParsableCommand.Type) -> Int {
+        command.configuration.commandName.flatMap(order.firstIndex(of:)) ?? order.count
+    }
     return commands.sorted { rank($0) < rank($1) }
 }

@@ -41,12 +41,17 @@ struct FileDescriptorBudget {
         if watchers < settings.watchersMax {
             logger.notice(
                 "watchers-max is lowered, since this process may not open enough files",
-                metadata: ["watchers_max": "\(watchers)", "asked_for": "\(settings.watchersMax)", "open_files_max": "\(limit)"])
+                metadata: [
+                    "watchers_max": "\(watchers)", "asked_for": "\(settings.watchersMax)", "open_files_max": "\(limit)",
+                ])
         }
         guard clients < settings.connectionsMax else { return }
         logger.warning(
             "connections-max is lowered, since this process may not open enough files: raise its hard limit (LimitNOFILE in systemd, nofile in Docker)",
-            metadata: ["connections_max": "\(clients)", "asked_for": "\(settings.connectionsMax)", "open_files_max": "\(limit)"])
+            metadata: [
+                "connections_max": "\(clients)", "asked_for": "\(settings.connectionsMax)",
+                "open_files_max": "\(limit)",
+            ])
     }
 
     private static var openCount: Int {

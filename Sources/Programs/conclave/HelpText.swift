@@ -9,24 +9,35 @@ enum HelpText {
 
     /// Formats a validation error with the subcommand's usage. ArgumentParser would show the usage of `root` for an
     /// error thrown outside its parser.
-    static func usageError(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type) -> String {
+    static func usageError(_ error: ValidationError, of arguments: [String], under root: any ParsableCommand.Type)
+        -> String
+    {
         var command = root
         var path = root._commandName
         for word in arguments {
             let subcommands = command.configuration.subcommands
-            guard let next = subcommands.first(where: { $0._commandName == word || $0.configuration.aliases.contains(word) }) else { break }
+            guard
+                let next = subcommands.first(where: {
+                    $0._commandName == word || $0.configuration.aliases.contains(word)
+                })
+            else { break }
             command = next
             path = "\(path) \(next._commandName)"
         }
-        return "Error: \(error.message)\nUsage: \(root.usageString(for: command))\n  See '\(path) --help' for more information."
+        return
+            "Error: \(error.message)\nUsage: \(root.usageString(for: command))\n  See '\(path) --help' for more information."
     }
 
     /// - Parameter text: ArgumentParser's help for a command under `root`. Any other text is returned unchanged.
     static func endingWithExample(_ text: String, of root: any ParsableCommand.Type) -> String {
-        guard let usage = text.firstRange(of: usage), let wrapped = text[..<usage.lowerBound].firstRange(of: "\n\n" + marker) else { return text }
+        guard let usage = text.firstRange(of: usage),
+            let wrapped = text[..<usage.lowerBound].firstRange(of: "\n\n" + marker)
+        else { return text }
         var command = root
         for word in text[usage.upperBound...].prefix(while: { $0 != "\n" }).split(separator: " ").dropFirst() {
-            guard let subcommand = command.configuration.subcommands.first(where: { $0._commandName == word }) else { break }
+            guard let subcommand = command.configuration.subcommands.first(where: { $0._commandName == word }) else {
+                break
+            }
             command = subcommand
         }
         let discussion = command.configuration.discussion

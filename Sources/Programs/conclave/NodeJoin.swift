@@ -61,13 +61,16 @@ struct NodeJoin {
             guard try await waitForAuthorityFile() else { return nil }
             // Re-read on every attempt: a pod's token is valid for only minutes, and Kubernetes refreshes the file.
             let pass = try Self.loadCredential(settings)
-            let client = JoinClient(pass: pass, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
+            let client = JoinClient(
+                pass: pass, key: key, node: node, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
             do throws(JoinError) {
                 return try await client.join(settings.joinAddresses, now: WallClock.now)
             } catch {
                 // A pod retries without limit, since exiting would only make Kubernetes restart it with growing
                 // backoff.
-                guard error.mayPass, attempt < Self.attemptsMax || pass.isOfPod else { throw CommandFailure(description: "cannot join: \(error)") }
+                guard error.mayPass, attempt < Self.attemptsMax || pass.isOfPod else {
+                    throw CommandFailure(description: "cannot join: \(error)")
+                }
                 logger.notice("cannot join yet; retrying", metadata: ["reason": "\(error)"])
                 attempt += 1
                 guard try await sleepBeforeRetry() else { return nil }
@@ -102,17 +105,25 @@ struct NodeJoin {
     ///
     /// - Throws: ``CommandFailure`` or `KeyringError` if the credential is missing or invalid.
     static func loadCredential(_ settings: ServeSettings) throws -> JoinPass {
-        guard settings.joinTokenFile == nil, EnvironmentVariables.text(EnvironmentVariables.joinToken) == nil, let file = settings.joinIdentityFile else {
+        guard settings.joinTokenFile == nil, EnvironmentVariables.text(EnvironmentVariables.joinToken) == nil,
+            let file = settings.joinIdentityFile
+        else {
             return .token(try token(settings))
         }
         guard let authorityFile = settings.joinAuthorityFile else {
             throw CommandFailure(
-                description: "a pod that joins must know its cluster: give join-authority-file; a member makes it with: conclave cluster authority")
+                description:
+                    "a pod that joins must know its cluster: give join-authority-file; a member makes it with: conclave cluster authority"
+            )
         }
         let token = try PrivateFile.readText(file)
-        guard (1...JoinProtocol.podTokenBytesMax).contains(token.count) else { throw CommandFailure(description: "'\(file)' has no token of a pod") }
+        guard (1...JoinProtocol.podTokenBytesMax).contains(token.count) else {
+            throw CommandFailure(description: "'\(file)' has no token of a pod")
+        }
         guard let authorities = try? Certificate.bundle(pem: try TextFile.readPEM(authorityFile)) else {
-            throw CommandFailure(description: "'\(authorityFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
+            throw CommandFailure(
+                description:
+                    "'\(authorityFile)' has no certificate in PEM; a member makes it with: conclave cluster authority")
         }
         return .pod(token: token, authorities: Set(authorities.map(\.sha256)))
     }
@@ -131,8 +142,11 @@ struct NodeJoin {
                     """)
         }
         guard let token = JoinToken(text: text) else {
-            let origin = settings.joinTokenFile.map { "the content of '\($0)'" } ?? "the value of \(EnvironmentVariables.joinToken)"
-            throw CommandFailure(description: "\(origin) is not a join token; a member makes one with: conclave cluster token create")
+            let origin =
+                settings.joinTokenFile.map { "the content of '\($0)'" }
+                ?? "the value of \(EnvironmentVariables.joinToken)"
+            throw CommandFailure(
+                description: "\(origin) is not a join token; a member makes one with: conclave cluster token create")
         }
         return token
     }
@@ -141,9 +155,14 @@ struct NodeJoin {
         // Port 0 lets the system choose. Send a placeholder; the real port is announced to the cluster once it is
         // known.
         func portOrPlaceholder(_ port: Int) -> Int { port == 0 ? 1 : port }
-        guard let peerAddress = settings.peerAdvertise ?? NodeAddress(host: settings.peerHost, port: UInt16(portOrPlaceholder(settings.peerPort))),
+        guard
+            let peerAddress = settings.peerAdvertise
+                ?? NodeAddress(host: settings.peerHost, port: UInt16(portOrPlaceholder(settings.peerPort))),
             let apiAddress = settings.apiAddress(port: portOrPlaceholder(settings.port))
-        else { throw CommandFailure(description: "'\(settings.peerHost)' or '\(settings.host)' is not an address that others can dial") }
+        else {
+            throw CommandFailure(
+                description: "'\(settings.peerHost)' or '\(settings.host)' is not an address that others can dial")
+        }
         return JoiningNode(peerAddress: peerAddress, apiAddress: apiAddress, version: Release.version)
     }
 }

@@ -27,17 +27,21 @@ extension NodeProcess {
     /// - Parameter records: Receives the audit record of each repair.
     /// - Returns: Nil if the node is asked to stop before its state is intact.
     func openVerifiedStore(
-        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents, records: inout [AuditRecord]
+        _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents,
+        records: inout [AuditRecord]
     ) async throws -> StateStore? {
         while true {
             if let damageRecord = DamageRecord(in: directory), damageRecord.repair == nil {
-                guard let record = try await repair(damageRecord, keyring, region, identity, process) else { return nil }
+                guard let record = try await repair(damageRecord, keyring, region, identity, process) else {
+                    return nil
+                }
                 records.append(record)
             }
             let start = ContinuousClock.now
             do {
                 let store = try directory.openStore(keyring: keyring, region: region, schema: Conclave.schema)
-                logger.info("the state is verified", metadata: ["duration.ms": "\(Int((.now - start) / .milliseconds(1)))"])
+                logger.info(
+                    "the state is verified", metadata: ["duration.ms": "\(Int((.now - start) / .milliseconds(1)))"])
                 return store
             } catch let damage as StateDamage {
                 try record(damage)
@@ -46,16 +50,19 @@ extension NodeProcess {
     }
 
     private func repair(
-        _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity, _ process: ProcessEvents
+        _ damageRecord: DamageRecord, _ keyring: Keyring, _ region: String, _ identity: NodeIdentity,
+        _ process: ProcessEvents
     ) async throws -> AuditRecord? {
-        var configuration = memberConfiguration(try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
+        var configuration = memberConfiguration(
+            try directory.nodeSettings(keyring: keyring, node: identity.node), identity)
         configuration.close = { [directory] number in
             guard (try? CloseMarker(of: directory).close(number)) != nil else { return false }
             process.stop(.closed)
             return true
         }
         let repair = try NodeRepair(damageRecord, in: directory, configuration, findings: findings, logger: logger)
-        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) { line, _ in
+        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton)
+        { line, _ in
             await repair.answer(line)
         }
         let ops = try await startOpsServer(repair.responder, FileDescriptorBudget(settings, logger: .quiet))
@@ -71,26 +78,37 @@ extension NodeProcess {
     /// Called when the node starts serving. If it has crashed before, restarts stay off: the state was just verified,
     /// so the crash had another cause and would repeat.
     func enableRestartAfterCrash() {
-        guard unlink(directory.crashMarkerFile) == 0 else { return ProcessRestart.enableAfterStateCrash(marker: directory.crashMarkerFile) }
-        logger.critical("the node has crashed although its state file is sound; report this fault, since the next crash will end the process")
+        guard unlink(directory.crashMarkerFile) == 0 else {
+            return ProcessRestart.enableAfterStateCrash(marker: directory.crashMarkerFile)
+        }
+        logger.critical(
+            "the node has crashed although its state file is sound; report this fault, since the next crash will end the process"
+        )
     }
 
     func record(_ damage: StateDamage, source: NodeID? = nil) throws {
         unlink(directory.crashMarkerFile)
-        logger.critical("the state is damaged; the node serves no clients until it is repaired", metadata: ["cause": "\(damage.cause)"])
-        try DamageRecord(damage, chosenSource: source?.raw, after: DamageRecord(in: directory), at: WallClock.now).write(in: directory)
+        logger.critical(
+            "the state is damaged; the node serves no clients until it is repaired",
+            metadata: ["cause": "\(damage.cause)"])
+        try DamageRecord(damage, chosenSource: source?.raw, after: DamageRecord(in: directory), at: WallClock.now)
+            .write(in: directory)
     }
 
     /// Records the damage and restarts a running node. Skips the graceful shutdown, since anything that waits on the
     /// damaged state would hang.
     func restart(after damage: StateDamage, source: NodeID?, _ process: ProcessEvents) {
         do { try record(damage, source: source) } catch {
-            logger.error("the damage cannot be recorded; the next start verifies the state again", metadata: ["error": "\(error)"])
+            logger.error(
+                "the damage cannot be recorded; the next start verifies the state again",
+                metadata: ["error": "\(error)"])
         }
         _ = WorkerThread("restart") {
             usleep(Self.restartDelayMicroseconds)
             if process.isStopping, process.stopCause != .closed { _exit(0) }
-            do { try ProcessRestart.now() } catch { logger.critical("the node stops at once", metadata: ["error": "\(error)"]) }
+            do { try ProcessRestart.now() } catch {
+                logger.critical("the node stops at once", metadata: ["error": "\(error)"])
+            }
             _exit(1)
         }
     }

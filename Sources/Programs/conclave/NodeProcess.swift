@@ -50,11 +50,19 @@ struct NodeProcess {
     func run() async throws {
         let process = ProcessEvents()
         ProcessRestart.prepare()
-        let unknownVariables = EnvironmentVariables.unknown(among: EnvironmentVariables.names, settings: ServeSettings.names).map { Logger.MetadataValue.string($0) }
-        if !unknownVariables.isEmpty { logger.warning("environment variables that are not settings are ignored", metadata: ["variables": .array(unknownVariables)]) }
+        let unknownVariables = EnvironmentVariables.unknown(
+            among: EnvironmentVariables.names, settings: ServeSettings.names
+        ).map { Logger.MetadataValue.string($0) }
+        if !unknownVariables.isEmpty {
+            logger.warning(
+                "environment variables that are not settings are ignored",
+                metadata: ["variables": .array(unknownVariables)])
+        }
         // Validate the Helm chart's plan and the certificate before the node joins or opens anything.
         _ = try ChartPlan.fromEnvironment()
-        if let files = settings.certificateFiles { _ = try NodeCertificate.load(certificate: files.certificate, key: files.key) }
+        if let files = settings.certificateFiles {
+            _ = try NodeCertificate.load(certificate: files.certificate, key: files.key)
+        }
         if !directory.hasNode, !settings.joinAddresses.isEmpty {
             let join = NodeJoin(settings: settings, directory: directory, logger: logger, process: process)
             guard try await join.run() else { return logger.notice("stopped") }
@@ -62,28 +70,38 @@ struct NodeProcess {
             try directory.lock()
         }
         for file in [directory.addressFile, directory.opsAddressFile] { unlink(file) }
-        guard case (let keyring, var startupRecords)? = try await openKeyring(process) else { return logger.notice("stopped") }
+        guard case (let keyring, var startupRecords)? = try await openKeyring(process) else {
+            return logger.notice("stopped")
+        }
         let region = try directory.region()
         let identity = try NodeIdentity.read(from: directory.identityFile, keyring: keyring)
         try directory.repairAuthorityCertificate(identity.authorityPEM)
-        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &startupRecords) else {
+        guard let store = try await openVerifiedStore(keyring, region, identity, process, records: &startupRecords)
+        else {
             if process.stopCause == .closed { try ProcessRestart.now() }
             if case .node(let reason) = process.stopCause { throw CommandFailure(description: reason) }
             return logger.notice("stopped")
         }
-        let data = try NodeData(directory: directory, store: store, node: identity.node, reserveFreeByteCount: settings.reserveFreeByteCount)
+        let data = try NodeData(
+            directory: directory, store: store, node: identity.node, reserveFreeByteCount: settings.reserveFreeByteCount
+        )
         let taskCounter = EventLoopTaskCounter()
         // This group is never shut down, since a DNS lookup for a peer may finish after everything else.
         let nodeGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: taskCounter)
         // These three are needed as soon as the first peer message arrives, which is before capabilities start.
         let regions = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
-        let trail = try settings.audit.map { try Trail(of: identity.node, in: directory, $0, store: store, keyring: keyring, logger: logger) }
-        let closer = NodeCloser(closing: CloseMarker(of: directory), store: store, trail: trail, process: process, logger: logger)
+        let trail = try settings.audit.map {
+            try Trail(of: identity.node, in: directory, $0, store: store, keyring: keyring, logger: logger)
+        }
+        let closer = NodeCloser(
+            closing: CloseMarker(of: directory), store: store, trail: trail, process: process, logger: logger)
         // If auditing is known to be on, write the startup records now, since startup may still fail.
         let isAuditOn = trail?.recording.isOn == true
         for record in startupRecords where isAuditOn { _ = trail?.append(record, on: nodeGroup.next()) }
         let member: ClusterMember
-        do { member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process) } catch let damage as StateDamage {
+        do { member = try await start(data, identity, regions, trail, closer, on: nodeGroup.next(), process) } catch let
+            damage as StateDamage
+        {
             // Only the log can reveal that an otherwise intact state is too old.
             try record(damage)
             try ProcessRestart.now()
@@ -92,18 +110,24 @@ struct NodeProcess {
             member: member, store: store, trail: trail, in: directory, retention: settings.auditRetention,
             reserveByteCount: settings.reserveFreeByteCount, logger: logger)
         let audit = await startAudit(trail, isAuditOn ? [] : startupRecords, copier)
-        var prepared: [any Sendable] = [regions, closer, SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID), settings.backups]
+        var prepared: [any Sendable] = [
+            regions, closer, SealKeyProvider(keyFile: settings.sealKeyFile, clusterID: keyring.clusterID),
+            settings.backups,
+        ]
         prepared.append(copier)
         if let audit { prepared.append(audit) }
         let node = NodeContext(
-            member: member, store: store, directory: directory, trail: trail, counters: RequestCounters(services: Conclave.services),
+            member: member, store: store, directory: directory, trail: trail,
+            counters: RequestCounters(services: Conclave.services),
             flags: Conclave.statusFlags, findings: findings, prepared: prepared, logger: logger)
         try await run(node, identity, audit, taskCounter, process)
         await member.close()
         if process.stopCause == .closed { try ProcessRestart.now() }
         if case .node = process.stopCause {
             // Best effort: without the marker file, the other nodes report the removal again at the next start.
-            if try store.node(identity.node)?.state != .active { try? TextFile.write("", to: directory.removedMarkerFile) }
+            if try store.node(identity.node)?.state != .active {
+                try? TextFile.write("", to: directory.removedMarkerFile)
+            }
             try setAsideRemovedNodeData()
         }
         logger.notice("stopped")
@@ -111,23 +135,29 @@ struct NodeProcess {
 
     /// Starts the capabilities and listeners, serves until asked to stop, and closes them.
     private func run(
-        _ node: NodeContext, _ identity: NodeIdentity, _ audit: NodeAudit?, _ taskCounter: EventLoopTaskCounter, _ process: ProcessEvents
+        _ node: NodeContext, _ identity: NodeIdentity, _ audit: NodeAudit?, _ taskCounter: EventLoopTaskCounter,
+        _ process: ProcessEvents
     ) async throws {
         let capabilities = Conclave.capabilities.map { $0.init(on: node) }
         let handler = AdminHandler(node, capabilities: capabilities)
-        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs) {
+        let admin = try await AdminServer.start(
+            at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton, shortcut: node.answerWhileDiskHangs
+        ) {
             await handler.answer($0, on: $1)
         }
         let watch = FindingMonitor(node, capabilities: capabilities, certificate: certificate)
         let budget = FileDescriptorBudget(settings, logger: logger)
-        let pages = OpsPages(node: node, capabilities: capabilities, certificate: certificate, api: api, work: taskCounter)
+        let pages = OpsPages(
+            node: node, capabilities: capabilities, certificate: certificate, api: api, work: taskCounter)
         let ops = try await startOpsServer(OpsResponder(health: { pages.health }, metrics: { pages.metrics }), budget)
         if let record = try await waitForClusterRecord(node.store, with: identity, process) {
             await audit?.awaitSwitchState()
             let services = makeServices(node, capabilities, audit?.recorder, budget)
             let housekeeping = Housekeeping { services.everySecond() }
             let member = node.member
-            let tasks: [any LeaderTask] = [Migrator(logger: logger), Rekeyer(member, logger: logger), AuthorityRotator(member, logger: logger)]
+            let tasks: [any LeaderTask] = [
+                Migrator(logger: logger), Rekeyer(member, logger: logger), AuthorityRotator(member, logger: logger),
+            ]
             await member.node.lead(with: capabilities.flatMap { $0.serve(services) } + tasks)
             node.open(services)
             watch.triggerRound()
@@ -145,14 +175,17 @@ struct NodeProcess {
     }
 
     /// Creates the node's single ``Services``, whose caches are shared by API calls, admin requests and leader tasks.
-    private func makeServices(_ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ budget: FileDescriptorBudget) -> Services
-    {
+    private func makeServices(
+        _ node: NodeContext, _ capabilities: [any Capability], _ recorder: CallRecorder?, _ budget: FileDescriptorBudget
+    ) -> Services {
         let log = node.member.node
         let clock = node.member.node.clock
         let components = capabilities.flatMap { $0.makeComponents() } + [AdminQueryContext(on: node)]
         return Services(
-            state: ReplicatedState(store: node.store, log: log, applier: log.applier, components: components, logger: logger),
-            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax, watchersMax: budget.watchers,
+            state: ReplicatedState(
+                store: node.store, log: log, applier: log.applier, components: components, logger: logger),
+            offering: Conclave.services, requestsPerSecondMax: settings.requestsPerSecondMax,
+            watchersMax: budget.watchers,
             takesShortSchedules: settings.takesShortSchedules, recorder: recorder, clock: { clock.now })
     }
 
@@ -163,13 +196,15 @@ struct NodeProcess {
         let closing = CloseMarker(of: directory)
         if !closing.state.isClosed, let keyring = try await keys.openByFiles(sealed) { return (keyring, []) }
         let node = SealedNode(sealed, keys: keys, closing: closing, findings: findings, logger: logger)
-        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton) {
+        let admin = try await AdminServer.start(at: directory.adminSocket, group: MultiThreadedEventLoopGroup.singleton)
+        {
             Conclave.isKnownRequest($0) ? await node.answer($0, on: $1) : .unknownRequest
         }
         // Start this after the admin socket, so that a script can unseal the node as soon as /health reports "sealed".
         let ops = try await startOpsServer(node.responder, FileDescriptorBudget(settings, logger: .quiet))
         // Ignore a port conflict here; the node reports it once it is unsealed.
-        let peers = try? await SealedListener(host: settings.peerHost, port: settings.peerPort, on: MultiThreadedEventLoopGroup.singleton.next())
+        let peers = try? await SealedListener(
+            host: settings.peerHost, port: settings.peerPort, on: MultiThreadedEventLoopGroup.singleton.next())
         let opened = try await node.wait(process)
         await peers?.close()
         unlink(directory.opsAddressFile)
@@ -178,10 +213,13 @@ struct NodeProcess {
         return opened
     }
 
-    private func startAudit(_ trail: Trail?, _ startupRecords: [AuditRecord], _ copier: TrailCopier) async -> NodeAudit? {
+    private func startAudit(_ trail: Trail?, _ startupRecords: [AuditRecord], _ copier: TrailCopier) async -> NodeAudit?
+    {
         guard let trail, let settings = settings.audit else {
             if Glibc.access(directory.auditDirectory, F_OK) == 0 {
-                logger.warning("this node has kept an audit trail, and now answers calls without a record; remove the setting audit")
+                logger.warning(
+                    "this node has kept an audit trail, and now answers calls without a record; remove the setting audit"
+                )
             }
             return nil
         }
@@ -189,13 +227,18 @@ struct NodeProcess {
     }
 
     private func start(
-        _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionListener, _ trail: Trail?, _ closer: NodeCloser, on eventLoop: any EventLoop,
+        _ data: NodeData, _ identity: NodeIdentity, _ regions: RegionListener, _ trail: Trail?, _ closer: NodeCloser,
+        on eventLoop: any EventLoop,
         _ process: ProcessEvents
     ) async throws -> ClusterMember {
-        if let ownRecord = try data.store.node(identity.node), ownRecord.state != .active, try !canStillVote(identity.node, data.store) {
+        if let ownRecord = try data.store.node(identity.node), ownRecord.state != .active,
+            try !canStillVote(identity.node, data.store)
+        {
             try setAsideRemovedNodeData()
             throw CommandFailure(
-                description: "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory")
+                description:
+                    "node \(identity.node) was removed from the cluster and cannot come back; join again with an empty data directory"
+            )
         }
         var configuration = memberConfiguration(data.settings, identity)
         configuration.keyringFile = directory.keyringFile
@@ -228,7 +271,8 @@ struct NodeProcess {
 
     func memberConfiguration(_ node: NodeSettings, _ identity: NodeIdentity) -> ClusterMember.Configuration {
         ClusterMember.Configuration(
-            node: node, identity: identity, identityFile: directory.identityFile, knownNodesFile: directory.knownNodesFile,
+            node: node, identity: identity, identityFile: directory.identityFile,
+            knownNodesFile: directory.knownNodesFile,
             upgradeHoldFile: directory.upgradeHoldFile, listenHost: settings.peerHost, listenPort: settings.peerPort,
             peerAddress: settings.peerAdvertise, version: Release.version)
     }
@@ -236,7 +280,9 @@ struct NodeProcess {
     /// A removed node keeps voting until the membership change commits, since the others may need its vote for that
     /// very change.
     private func canStillVote(_ node: NodeID, _ store: StateStore) throws -> Bool {
-        guard !PrivateFile.exists(directory.removedMarkerFile), let stored = try store.committedMembership() else { return false }
+        guard !PrivateFile.exists(directory.removedMarkerFile), let stored = try store.committedMembership() else {
+            return false
+        }
         return Membership(encoded: stored.encoded)?.contains(node) == true
     }
 
@@ -251,20 +297,27 @@ struct NodeProcess {
     /// Logs why the node stops. Call it after the last log line about serving clients, or a removed node would appear
     /// to keep running.
     private func logStopReason(_ process: ProcessEvents) {
-        if case .node(let reason) = process.stopCause { return logger.notice("the node stops", metadata: ["reason": "\(reason)"]) }
+        if case .node(let reason) = process.stopCause {
+            return logger.notice("the node stops", metadata: ["reason": "\(reason)"])
+        }
         if process.stopCause == .closed { return logger.warning("an operator closes the cluster") }
         logger.notice("stopping: another node takes the lead if this one has it; requests that have begun are finished")
     }
 
     /// Starts a listener, and turns a bind or DNS failure into an error that names the address and its setting.
-    static func startListener<Server>(_ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server) async throws -> Server {
+    static func startListener<Server>(
+        _ setting: String, _ host: String, _ port: Int, _ start: () async throws -> Server
+    ) async throws -> Server {
         do {
             return try await start()
         } catch let error as IOError {
             throw CommandFailure(
-                description: "cannot listen on port \(port) of '\(host)' (\(setting)): \(String(cString: strerror(error.errnoCode)))")
+                description:
+                    "cannot listen on port \(port) of '\(host)' (\(setting)): \(String(cString: strerror(error.errnoCode)))"
+            )
         } catch is SocketAddressError.UnknownHost {
-            throw CommandFailure(description: "cannot listen at '\(host)' (\(setting)): no address of this name can be found")
+            throw CommandFailure(
+                description: "cannot listen at '\(host)' (\(setting)): no address of this name can be found")
         }
     }
 
@@ -272,7 +325,9 @@ struct NodeProcess {
     /// until it has applied its own admission, since earlier entries may name a CA that has been dropped.
     ///
     /// - Returns: Nil if the node is asked to stop first, which always happens to a removed node.
-    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents) async throws -> ClusterRecord? {
+    private func waitForClusterRecord(_ store: StateStore, with identity: NodeIdentity, _ process: ProcessEvents)
+        async throws -> ClusterRecord?
+    {
         var hasLogged = false
         while !process.isStopping {
             let ownRecord = try store.node(identity.node)
@@ -290,7 +345,8 @@ struct NodeProcess {
     }
 
     private func serveClients(
-        _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ budget: FileDescriptorBudget, _ process: ProcessEvents
+        _ node: NodeContext, _ services: Services, _ record: ClusterRecord, _ budget: FileDescriptorBudget,
+        _ process: ProcessEvents
     ) async throws {
         let member = node.member
         let store = node.store
@@ -303,9 +359,14 @@ struct NodeProcess {
                 serverConfiguration(budget), tls: tls, responder: responder(services, counters, region), logger: logger)
         }
         clientTrust.setListener(
-            ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) { record in
-                guard let now = member.node.clock.trustedNow else { throw CommandFailure(description: "no majority confirms this node's clock") }
-                tls.replace(with: try TLSContext.api(credential: try credential(record, store, at: now.millisecondsSince1970 / 1_000)))
+            ClientTrust.Listener(server: server, certificate: settings.certificateFiles == nil ? certificate : nil) {
+                record in
+                guard let now = member.node.clock.trustedNow else {
+                    throw CommandFailure(description: "no majority confirms this node's clock")
+                }
+                tls.replace(
+                    with: try TLSContext.api(
+                        credential: try credential(record, store, at: now.millisecondsSince1970 / 1_000)))
             })
         api.isListening = true
         enableRestartAfterCrash()
@@ -323,7 +384,9 @@ struct NodeProcess {
         if !isClosing { await member.resignLeadership() }
         // Shutdown closes idle connections, which can race with a client's request. A pod has left its Service by now,
         // so let its clients move to other nodes first.
-        if process.stopCause == .signal, (try? ChartPlan.fromEnvironment()) != nil { await server.retireConnections(idleGrace: .seconds(3)) }
+        if process.stopCause == .signal, (try? ChartPlan.fromEnvironment()) != nil {
+            await server.retireConnections(idleGrace: .seconds(3))
+        }
         await server.shutdown(grace: isClosing ? .zero : .seconds(Int64(settings.shutdownGraceSeconds)))
     }
 
@@ -335,9 +398,11 @@ struct NodeProcess {
         configuration.connectionsMax = budget.ops
         let server = try await Self.startListener("ops-listen", address.host, address.port) {
             try await HTTPServer.start(
-                configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton, logger: logger)
+                configuration, tls: nil, responder: responder, group: MultiThreadedEventLoopGroup.singleton,
+                logger: logger)
         }
-        try TextFile.write(SocketAddress.text(address.host, server.address.port ?? address.port) + "\n", to: directory.opsAddressFile)
+        try TextFile.write(
+            SocketAddress.text(address.host, server.address.port ?? address.port) + "\n", to: directory.opsAddressFile)
         return server
     }
 
@@ -345,14 +410,17 @@ struct NodeProcess {
         let keys = AccessKeyDirectory(services, logger: logger)
         let hosts: @Sendable () -> [String] = { [certificate] in certificate.hosts }
         let api = APIResponder(services: services, counters: counters, knownHosts: hosts, logger: logger) { service in
-            RequestVerifier(region: region, service: service, acceptsPresigned: true) { keys.find($0, sessionToken: $1) }
+            RequestVerifier(region: region, service: service, acceptsPresigned: true) {
+                keys.find($0, sessionToken: $1)
+            }
         }
         return SiteResponder(before: api, services, knownHosts: hosts)
     }
 
     /// Waits for the stop request, renewing the certificate in the meantime.
     private func serve(
-        until process: ProcessEvents, _ tls: TLSContextBox, _ record: ClusterRecord, _ store: StateStore, _ clock: ClusterClock, issuedAt: Int64
+        until process: ProcessEvents, _ tls: TLSContextBox, _ record: ClusterRecord, _ store: StateStore,
+        _ clock: ClusterClock, issuedAt: Int64
     ) async {
         var issuedAt = issuedAt
         for await event in process.events {
@@ -361,18 +429,27 @@ struct NodeProcess {
             switch event {
             case .stop: return
             case .reload: break
-            case .hour: if settings.certificateFiles != nil || (issuedAt..<issuedAt + NodeCertificate.renewalSeconds).contains(seconds) { continue }
+            case .hour:
+                if settings.certificateFiles != nil
+                    || (issuedAt..<issuedAt + NodeCertificate.renewalSeconds).contains(seconds)
+                {
+                    continue
+                }
             }
             guard settings.certificateFiles != nil || clock.verdict(on: now) == .confirmed else {
-                logger.warning("no certificate is issued until a majority confirms this node's clock; the old one stays in use")
+                logger.warning(
+                    "no certificate is issued until a majority confirms this node's clock; the old one stays in use")
                 continue
             }
             do {
-                tls.replace(with: try TLSContext.api(credential: try credential(try store.clusterRecord() ?? record, store, at: seconds)))
+                tls.replace(
+                    with: try TLSContext.api(
+                        credential: try credential(try store.clusterRecord() ?? record, store, at: seconds)))
                 issuedAt = seconds
                 logger.notice("new connections get the new certificate")
             } catch {
-                logger.error("the certificate cannot be replaced; the old one stays in use", metadata: ["error": "\(error)"])
+                logger.error(
+                    "the certificate cannot be replaced; the old one stays in use", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -384,7 +461,9 @@ struct NodeProcess {
     }
 
     private func makeCredential(_ record: ClusterRecord, _ store: StateStore, at seconds: Int64) throws -> Credential {
-        if let files = settings.certificateFiles { return try NodeCertificate.load(certificate: files.certificate, key: files.key) }
+        if let files = settings.certificateFiles {
+            return try NodeCertificate.load(certificate: files.certificate, key: files.key)
+        }
         let names = try CertificateNames.read(directory, more: settings.apiHosts)
         return try NodeCertificate.issue(names: names, record: record, store: store, now: seconds)
     }
@@ -400,9 +479,13 @@ struct NodeProcess {
     }
 
     private func announce(_ server: HTTPServer, _ member: ClusterMember) throws {
-        guard let port = server.address.port else { throw CommandFailure(description: "'\(settings.host)' is not an Internet address") }
+        guard let port = server.address.port else {
+            throw CommandFailure(description: "'\(settings.host)' is not an Internet address")
+        }
         let text = SocketAddress.text(settings.host, port)
-        logger.notice("serving the Secrets Manager API", metadata: ["address": "\(text)", "event_loops": "\(settings.eventLoopCount)"])
+        logger.notice(
+            "serving the Secrets Manager API",
+            metadata: ["address": "\(text)", "event_loops": "\(settings.eventLoopCount)"])
         if let address = settings.apiAddress(port: port) { member.announce(apiAddress: address) }
         try TextFile.write(text + "\n", to: directory.addressFile)
     }

@@ -42,7 +42,10 @@ final class NodeRepair: Sendable {
     private let chosenSource = Mutex<NodeID?>(nil)
     private let links = Mutex<RepairLinks?>(nil)
 
-    init(_ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration, findings: FindingRegistry, logger: Logger)
+    init(
+        _ record: DamageRecord, in directory: DataDirectory, _ configuration: ClusterMember.Configuration,
+        findings: FindingRegistry, logger: Logger
+    )
         throws
     {
         self.record = record
@@ -50,7 +53,9 @@ final class NodeRepair: Sendable {
         self.configuration = configuration
         self.findings = findings
         self.logger = logger
-        isOnlyMember = try !KnownNodes.read(directory.knownNodesFile).contains { $0.state == .active && $0.id != configuration.node.id }
+        isOnlyMember = try !KnownNodes.read(directory.knownNodesFile).contains {
+            $0.state == .active && $0.id != configuration.node.id
+        }
         chosenSource.withLock { $0 = record.chosenSource.map(NodeID.init) }
     }
 
@@ -58,7 +63,9 @@ final class NodeRepair: Sendable {
     ///
     /// - Returns: The audit record of the repair; nil if the node is asked to stop first.
     func run(keyring: Keyring, region: String, _ process: ProcessEvents) async throws -> AuditRecord? {
-        let environment = RepairLinks.Environment(eventLoop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger) { process.stop(.node($0)) }
+        let environment = RepairLinks.Environment(
+            eventLoop: MultiThreadedEventLoopGroup.singleton.next(), logger: logger
+        ) { process.stop(.node($0)) }
         let repair = try await StateRepair(configuration, damage: record.cause, links: environment)
         // Closing the links ends a wait for a peer's snapshot.
         let stopper = Task { [links = repair.links] in
@@ -75,11 +82,15 @@ final class NodeRepair: Sendable {
         try activateNewState(from: source)
         findings.update([], by: "repair", at: WallClock.now)
         logger.notice("the state is repaired", metadata: ["source": "\(source)"])
-        return AuditRecord(AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": record.cause]).with(.ok), at: WallClock.milliseconds)
+        return AuditRecord(
+            AuditFields(.act, "StateRepaired", ["source": "\(source)", "cause": record.cause]).with(.ok),
+            at: WallClock.milliseconds)
     }
 
     /// Prefers a peer's state. If no peer can help, tries the node's own state file and log, once.
-    private func recover(by repair: StateRepair, _ process: ProcessEvents, open: (String) throws -> StateStore) async -> DamageRecord.Source? {
+    private func recover(by repair: StateRepair, _ process: ProcessEvents, open: (String) throws -> StateStore) async
+        -> DamageRecord.Source?
+    {
         func makeStore() throws -> StateStore {
             try Self.remove(directory.newStateDirectory)
             return try open(directory.newStateDirectory)
@@ -101,7 +112,9 @@ final class NodeRepair: Sendable {
                     if isOnlyMember || error.needsBackoff || .now - start > Self.blockedGrace {
                         if chosen == nil, !exchange(&hasTriedLocalData, with: true) {
                             let hasFile = PrivateFile.exists(directory.stateDirectory + "/data.mdb")
-                            if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true { return .ownFile }
+                            if hasFile, (try? open(directory.stateDirectory)).map(repair.canResume) == true {
+                                return .ownFile
+                            }
                             if (try? makeStore()).map(repair.canResume) == true { return .ownLog }
                         }
                         note(blockedReason: error.reason, in: repair.links)
@@ -119,9 +132,12 @@ final class NodeRepair: Sendable {
     /// Returns the reason not to attempt a repair at all, or nil.
     private func refusal(isChosen: Bool) -> String? {
         if PrivateFile.exists(directory.logConflictFile) {
-            return "it has a log conflict, and may hold the only copy of confirmed writes, so salvage its directory and replace the node"
+            return
+                "it has a log conflict, and may hold the only copy of confirmed writes, so salvage its directory and replace the node"
         }
-        if !isOnlyMember, let certificate = try? Certificate(pem: configuration.identity.certificatePEM), certificate.notAfter < WallClock.seconds {
+        if !isOnlyMember, let certificate = try? Certificate(pem: configuration.identity.certificatePEM),
+            certificate.notAfter < WallClock.seconds
+        {
             return "its certificate has expired and cannot be extended without a state, so replace the node"
         }
         return record.isRecurring && !isChosen ? Self.recurringDamageReason : nil
@@ -130,7 +146,8 @@ final class NodeRepair: Sendable {
     private func note(blockedReason text: String, in links: RepairLinks) {
         links.setBlockedReason(text)
         guard blockedReason.withLock({ exchange(&$0, with: text) }) != text else { return }
-        logger.error("the state cannot be repaired yet", metadata: ["reason": "\(text)", "advice": "\(finding.advice)"])
+        logger.error(
+            "the state cannot be repaired yet", metadata: ["reason": "\(text)", "advice": "\(finding.advice)"])
     }
 
     /// Swaps in the repaired state. The damage record is updated last, so a crash in between only repeats the repair.
@@ -151,20 +168,27 @@ final class NodeRepair: Sendable {
         try repaired.write(in: directory)
     }
 
-    private static func remove(_ path: String) throws { if PrivateFile.exists(path) { try FileManager.default.removeItem(atPath: path) } }
+    private static func remove(_ path: String) throws {
+        if PrivateFile.exists(path) { try FileManager.default.removeItem(atPath: path) }
+    }
 
     // MARK: Admin requests and health checks
 
     private var finding: Finding {
         var finding = Finding.stateDamaged(
-            on: configuration.node.id.raw, cause: record.cause, blockedReason: blockedReason.withLock { $0 }, isAlone: isOnlyMember)
+            on: configuration.node.id.raw, cause: record.cause, blockedReason: blockedReason.withLock { $0 },
+            isAlone: isOnlyMember)
         finding.since = Timestamp(millisecondsSince1970: record.foundAt)
         return finding
     }
 
     var responder: OpsResponder {
         OpsResponder(
-            health: { OpsResponder.Health(canServe: false, line: #"{"status":"unavailable","role":"damaged","leader":null,"state":"damaged"}"#) },
+            health: {
+                OpsResponder.Health(
+                    canServe: false, line: #"{"status":"unavailable","role":"damaged","leader":null,"state":"damaged"}"#
+                )
+            },
             metrics: { [findings] in
                 var page = MetricsPage()
                 findings.addMetrics(to: &page)
@@ -177,16 +201,21 @@ final class NodeRepair: Sendable {
         switch ClusterRequest(line: line) {
         case .findings: return AdminHandler.Answer(json: StatusReport(findings: [finding]))
         case .verify:
-            let peers = await peers().map { ($0.peer.raw, $0.problem.map { "it \($0)" } ?? "it answers, so run the command there") }
+            let peers = await peers().map {
+                ($0.peer.raw, $0.problem.map { "it \($0)" } ?? "it answers, so run the command there")
+            }
             return .verification(ofDamagedNode: id, cause: record.cause, others: peers)
         case .repairStates(let source, let isConfirmed):
             guard let peer = await peers().first(where: { $0.peer.raw == source }) else {
-                return AdminHandler.Answer(error: source == id ? "node \(id) is damaged itself" : "there is no node \(source)")
+                return AdminHandler.Answer(
+                    error: source == id ? "node \(id) is damaged itself" : "there is no node \(source)")
             }
             if let problem = peer.problem { return AdminHandler.Answer(error: "node \(source) \(problem)") }
             if isConfirmed { chosenSource.withLock { $0 = peer.peer } }
             return .repair(ofDamagedNode: id, from: source, isConfirmed: isConfirmed)
-        default: return AdminHandler.Answer(error: "the state file of this node is damaged; 'conclave status' says what to do")
+        default:
+            return AdminHandler.Answer(
+                error: "the state file of this node is damaged; 'conclave status' says what to do")
         }
     }
 

@@ -20,7 +20,8 @@ internal import struct Raft.NodeID
 /// `conclave operator init`: creates a new cluster's keys, certificate authority, account and first access key.
 struct OperatorInit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "init", abstract: "Create a cluster and its first node: keys, certificates, the account and its root access key.",
+        commandName: "init",
+        abstract: "Create a cluster and its first node: keys, certificates, the account and its root access key.",
         discussion: """
             Prints the root access key once; it is stored encrypted and cannot be shown again. To choose the key yourself, give \
             --access-key-id and put its secret into the environment variable \(EnvironmentVariables.secretAccessKey): never on a command line, \
@@ -42,10 +43,16 @@ struct OperatorInit: AsyncParsableCommand {
     @Option(help: "Access key id of the account's root. Chosen at random if not given.")
     var accessKeyID: String?
 
-    @Flag(help: "Make no root access key: 'conclave account root-key' does it later. For platforms that keep what a program prints.")
+    @Flag(
+        help:
+            "Make no root access key: 'conclave account root-key' does it later. For platforms that keep what a program prints."
+    )
     var noRootKey = false
 
-    @Option(help: "File of the 32-byte seal key, made unless it is there; put it on another disk than the data. (default: DATA-DIR/seal.key)")
+    @Option(
+        help:
+            "File of the 32-byte seal key, made unless it is there; put it on another disk than the data. (default: DATA-DIR/seal.key)"
+    )
     var sealKeyFile: String?
 
     @OptionGroup var firstNode: FirstNodeOptions
@@ -56,7 +63,8 @@ struct OperatorInit: AsyncParsableCommand {
     func run() async throws {
         let account = try accountID()
         if noRootKey, accessKeyID != nil {
-            throw CommandFailure(description: "--no-root-key makes no key that --access-key-id could name; give one of them")
+            throw CommandFailure(
+                description: "--no-root-key makes no key that --access-key-id could name; give one of them")
         }
         let key = try noRootKey ? nil : accessKey(of: account)
         try SettingParser.checkNewRegion(region)
@@ -76,7 +84,8 @@ struct OperatorInit: AsyncParsableCommand {
             if !isKeyGiven { try SealKey.createKeyFile(at: sealPath) }
             // The keyring file marks the directory as initialised, so it is renamed into place last.
             let draft = directory.keyringFile + ".draft"
-            let keyring = try Keyring.create(clusterID: Keyring.randomIdentifier(), seal: try SealKey(keyFile: sealPath), path: draft)
+            let keyring = try Keyring.create(
+                clusterID: Keyring.randomIdentifier(), seal: try SealKey(keyFile: sealPath), path: draft)
             try CertificateNames.write(node.certificateNames, to: directory)
             try TextFile.write(region + "\n", to: directory.regionFile)
             try await writeState(account, key, keyring, directory, node, undo: undo)
@@ -97,7 +106,9 @@ struct OperatorInit: AsyncParsableCommand {
 
     private func accountID() throws(CommandFailure) -> AccountID {
         let number = account ?? AccountNumber.random()
-        guard let id = AccountID(number) else { throw CommandFailure(description: "'\(number)' is not an account: give 12 digits") }
+        guard let id = AccountID(number) else {
+            throw CommandFailure(description: "'\(number)' is not an account: give 12 digits")
+        }
         return id
     }
 
@@ -105,17 +116,21 @@ struct OperatorInit: AsyncParsableCommand {
         guard let accessKeyID else { return .random(account: account.description, generation: 1) }
         guard AccessKey.isWellFormed(id: accessKeyID) else {
             throw CommandFailure(
-                description: "'\(accessKeyID)' is not an access key id: give 16 to 128 letters and digits that do not begin with ASIA")
+                description:
+                    "'\(accessKeyID)' is not an access key id: give 16 to 128 letters and digits that do not begin with ASIA"
+            )
         }
         guard let secret = EnvironmentVariables.secret(EnvironmentVariables.secretAccessKey) else {
-            throw CommandFailure(description: "put the secret of '\(accessKeyID)' into \(EnvironmentVariables.secretAccessKey)")
+            throw CommandFailure(
+                description: "put the secret of '\(accessKeyID)' into \(EnvironmentVariables.secretAccessKey)")
         }
         guard AccessKey.isWellFormed(secret: secret.bytes) else {
             throw CommandFailure(
                 description: "the value of \(EnvironmentVariables.secretAccessKey) is not a secret access key: "
                     + "it must be 40 characters of A-Z, a-z, 0-9, / and +")
         }
-        return AccessKey(secret: secret, of: Principal(rootOf: account.description, accessKeyID: accessKeyID), generation: 1)
+        return AccessKey(
+            secret: secret, of: Principal(rootOf: account.description, accessKeyID: accessKeyID), generation: 1)
     }
 
     // MARK: State
@@ -148,15 +163,22 @@ struct OperatorInit: AsyncParsableCommand {
             commands.append(.putAccessKey(PutAccessKey(id: key.id, wrappedSecret: wrapped, isActive: true)))
         }
         commands.append(
-            .cluster(.createCluster(CreateCluster(authorityPEM: authority.authorityPEM, sealedAuthorityKey: authority.sealedKey, firstNode: first))))
+            .cluster(
+                .createCluster(
+                    CreateCluster(
+                        authorityPEM: authority.authorityPEM, sealedAuthorityKey: authority.sealedKey, firstNode: first)
+                )))
         let state = StateHandle(store: store, log: node, visibility: node.applier) { WallClock.now }
         for command in commands {
             let outcome = try await state.propose(command, in: account)
-            if case .failed(let failure) = outcome { throw CommandFailure(description: "the cluster cannot be made: \(failure)") }
+            if case .failed(let failure) = outcome {
+                throw CommandFailure(description: "the cluster cannot be made: \(failure)")
+            }
         }
         await state.waitUntilVisible()
         guard let record = try data.store.clusterRecord() else { preconditionFailure("it was made and is visible") }
-        let identity = try NodeIdentity(first: NodeID(1), key: nodeKey, of: record, keyring: keyring, now: WallClock.seconds)
+        let identity = try NodeIdentity(
+            first: NodeID(1), key: nodeKey, of: record, keyring: keyring, now: WallClock.seconds)
         try identity.write(to: directory.identityFile, keyring: keyring)
         await node.close()
         try await group.shutdownGracefully()
@@ -164,7 +186,9 @@ struct OperatorInit: AsyncParsableCommand {
 
     // MARK: Output
 
-    private func report(_ account: AccountID, _ key: AccessKey?, keyring: Keyring, directory: DataDirectory, advice: String) throws(CommandFailure) {
+    private func report(
+        _ account: AccountID, _ key: AccessKey?, keyring: Keyring, directory: DataDirectory, advice: String
+    ) throws(CommandFailure) {
         var facts = [("cluster_id", keyring.clusterID), ("region", region), ("account", account.description)]
         if let key { facts.append(("access_key_id", key.id)) }
         facts.append(("ca_file", directory.authorityCertificateFile))
@@ -173,7 +197,8 @@ struct OperatorInit: AsyncParsableCommand {
         let after: String
         switch format {
         case .json:
-            before = "{" + facts.map { "\"\($0)\":\"\(JSONEscape.escaped($1))\"," }.joined() + "\"secret_access_key\":\""
+            before =
+                "{" + facts.map { "\"\($0)\":\"\(JSONEscape.escaped($1))\"," }.joined() + "\"secret_access_key\":\""
             after = "\"}\n"
         case .text:
             before = facts.map { $0.padding(to: 18) + $1 + "\n" }.joined() + "secret_access_key".padding(to: 18)
@@ -181,21 +206,29 @@ struct OperatorInit: AsyncParsableCommand {
         }
         // This is the only place where the secret is printed. Its bytes go straight to standard output and never become
         // a `String`; its characters need no escaping.
-        let isShown = FileHandles.write(before) && key.secret.withUnsafeBytes { FileHandles.write($0) } && FileHandles.write(after)
+        let isShown =
+            FileHandles.write(before) && key.secret.withUnsafeBytes { FileHandles.write($0) }
+            && FileHandles.write(after)
         guard isShown else {
-            throw CommandFailure(description: "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
+            throw CommandFailure(
+                description:
+                    "the root access key cannot be shown (\(String(cString: strerror(errno)))), so nothing was made")
         }
     }
 
     private func reportWithoutKey(_ facts: [(name: String, value: String)], advice: String) {
         switch format {
-        case .json: FileHandles.print(JSONText.line(Dictionary(uniqueKeysWithValues: facts.map { ($0.name, $0.value) })))
-        case .text: FileHandles.print(facts.map { $0.name.padding(to: 18) + $0.value + "\n" }.joined() + "\n\(advice)\n")
+        case .json:
+            FileHandles.print(JSONText.line(Dictionary(uniqueKeysWithValues: facts.map { ($0.name, $0.value) })))
+        case .text:
+            FileHandles.print(facts.map { $0.name.padding(to: 18) + $0.value + "\n" }.joined() + "\n\(advice)\n")
         }
     }
 }
 
 extension String {
     /// Pads with spaces to `count` characters, adding at least one.
-    fileprivate func padding(to count: Int) -> String { self + String(repeating: " ", count: max(1, count - self.count)) }
+    fileprivate func padding(to count: Int) -> String {
+        self + String(repeating: " ", count: max(1, count - self.count))
+    }
 }

@@ -16,7 +16,9 @@ extension OpsPages {
         let isDiskHanging = member.isDiskHanging
         let isTrusted = node.store.isTrusted
         let canApply = isTrusted && !isDiskHanging && !member.node.applier.isInstalling
-        let canServe = hasLeader && canApply && api.isListening && member.node.clock.isPlausible && node.trail?.refusesCalls != true
+        let canServe =
+            hasLeader && canApply && api.isListening && member.node.clock.isPlausible
+            && node.trail?.refusesCalls != true
         let verdict = member.node.clock.verdict
         let clock = verdict.isContradicted ? #","clock":"\#(verdict.rawValue)""# : ""
         let trail = node.trail.map { $0.isFailing && $0.recording.isOn } == true ? #","audit":"failing""# : ""
@@ -30,7 +32,8 @@ extension OpsPages {
 
     func addClockMetrics(to page: inout MetricsPage) {
         page.add(
-            "conclave_clock_wrong", .gauge, "1 while this node's clock is more than five minutes from a voter's, and no majority confirms it.",
+            "conclave_clock_wrong", .gauge,
+            "1 while this node's clock is more than five minutes from a voter's, and no majority confirms it.",
             member.node.clock.verdict.isContradicted ? 1 : 0)
         let peers = (member.lastView?.clocks ?? [:]).filter { $0.key != member.node.id }.sorted { $0.key < $1.key }
         page.add(

@@ -30,7 +30,8 @@ package final class ProviderKey: @unchecked Sendable {
         let context = EVP_PKEY_CTX_new_from_name(nil, type, nil)
         defer { EVP_PKEY_CTX_free(context) }
         var key: OpaquePointer?
-        guard EVP_PKEY_keygen_init(context) == 1, prepare(context) == 1, EVP_PKEY_generate(context, &key) == 1, let key else {
+        guard EVP_PKEY_keygen_init(context) == 1, prepare(context) == 1, EVP_PKEY_generate(context, &key) == 1, let key
+        else {
             preconditionFailure("OpenSSL makes keys")
         }
         return key
@@ -78,7 +79,9 @@ package final class ProviderKey: @unchecked Sendable {
         var raw = [UInt8](repeating: 0, count: 2 * curve.coordinateByteCount)
         raw.withUnsafeMutableBufferPointer { bytes in
             _ = BN_bn2binpad(ECDSA_SIG_get0_r(numbers), bytes.baseAddress, CInt(curve.coordinateByteCount))
-            _ = BN_bn2binpad(ECDSA_SIG_get0_s(numbers), bytes.baseAddress.map { $0 + curve.coordinateByteCount }, CInt(curve.coordinateByteCount))
+            _ = BN_bn2binpad(
+                ECDSA_SIG_get0_s(numbers), bytes.baseAddress.map { $0 + curve.coordinateByteCount },
+                CInt(curve.coordinateByteCount))
         }
         return raw
     }

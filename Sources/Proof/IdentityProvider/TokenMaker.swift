@@ -10,7 +10,8 @@ package struct TokenMaker: Sendable {
     /// Header parameters by name. Each value, here and in `claims`, is JSON text.
     package var header = ["alg": #""RS256""#, "kid": #""one""#, "typ": #""JWT""#]
     package var claims = [
-        "iss": "\"\(issuer)\"", "aud": #""sts.amazonaws.com""#, "sub": #""system:serviceaccount:ns:app""#, "iat": "\(now - 10)",
+        "iss": "\"\(issuer)\"", "aud": #""sts.amazonaws.com""#, "sub": #""system:serviceaccount:ns:app""#,
+        "iat": "\(now - 10)",
         "exp": "\(now + 900)",
     ]
 
@@ -27,9 +28,13 @@ package struct TokenMaker: Sendable {
     }
 
     /// Builds a provider's JWK set. `jwkMembers` are added to every key, replacing members of the same name.
-    package static func keySet(_ keys: [(id: String, key: ProviderKey)], adding members: [String: String] = [:]) -> String {
+    package static func keySet(_ keys: [(id: String, key: ProviderKey)], adding members: [String: String] = [:])
+        -> String
+    {
         let keys = keys.map { id, key in
-            object(key.jwkMembers.merging(["kid": id], uniquingKeysWith: { $1 }).mapValues { "\"\($0)\"" }.merging(members, uniquingKeysWith: { $1 }))
+            object(
+                key.jwkMembers.merging(["kid": id], uniquingKeysWith: { $1 }).mapValues { "\"\($0)\"" }.merging(
+                    members, uniquingKeysWith: { $1 }))
         }
         return "{\"keys\":[" + keys.joined(separator: ",") + "]}"
     }

@@ -11,7 +11,9 @@ package struct APIEndpoint: Equatable, Sendable {
     /// Parses `https://HOST` or `https://HOST:PORT`, with an IPv6 address in brackets.
     package static func parse(_ text: String) throws(InvalidValue) -> APIEndpoint {
         var text = text.trimmed
-        guard text.lowercased().hasPrefix(scheme) else { throw InvalidValue("does not begin with https://, and the cluster answers nothing else") }
+        guard text.lowercased().hasPrefix(scheme) else {
+            throw InvalidValue("does not begin with https://, and the cluster answers nothing else")
+        }
         text.removeFirst(scheme.count)
         if text.hasSuffix("/") { text.removeLast() }
         guard let address = NodeAddress(text) ?? NodeAddress("\(text):\(portDefault)") else {

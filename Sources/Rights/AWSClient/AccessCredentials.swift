@@ -73,5 +73,7 @@ package struct AccessCredentials: Sendable, CustomStringConvertible, CustomRefle
     }
 
     /// Formats to whole seconds, since not every SDK parses fractions.
-    private static func time(_ seconds: Int64) -> String { UTCTime(millisecondsSince1970: seconds * 1_000).text.prefix(19) + "Z" }
+    private static func time(_ seconds: Int64) -> String {
+        UTCTime(millisecondsSince1970: seconds * 1_000).text.prefix(19) + "Z"
+    }
 }

@@ -41,7 +41,9 @@ package struct ClientFailure: Error, CustomStringConvertible {
     }
 
     /// A response saying that the server is temporarily unavailable.
-    package init(busy endpoint: APIEndpoint, refusal: String) { self.init("\(endpoint.url) is unavailable: \(refusal)", isRetryable: true) }
+    package init(busy endpoint: APIEndpoint, refusal: String) {
+        self.init("\(endpoint.url) is unavailable: \(refusal)", isRetryable: true)
+    }
 
     /// A connection that could not be established or was lost.
     init(_ error: any Error, at endpoint: APIEndpoint, advice: String = ClientTLS.clusterAdvice) {

@@ -37,7 +37,9 @@ package struct CommandClient {
 
     /// Calls an operation of the Conclave service.
     package func call(_ operation: String, _ members: [String: String?]) async throws -> JSONValue {
-        let answer = try await connection.call(operation, of: "Conclave", as: try await credentials.current(), region: region) { json in
+        let answer = try await connection.call(
+            operation, of: "Conclave", as: try await credentials.current(), region: region
+        ) { json in
             for (name, text) in members.compactMapValues({ $0 }) {
                 json.name(name)
                 json.string(text)
@@ -51,11 +53,15 @@ package struct CommandClient {
     }
 
     /// - Parameter path: The percent-encoded path after `/2015-03-31/functions`.
-    package func lambda(_ method: HTTPMethod, _ path: String = "", query: String = "", body: String = "") async throws -> SecretsAnswer {
+    package func lambda(_ method: HTTPMethod, _ path: String = "", query: String = "", body: String = "") async throws
+        -> SecretsAnswer
+    {
         let path = "/2015-03-31/functions" + path
         let body = ByteBuffer(string: body)
         let credentials = try await credentials.current()
-        return SecretsAnswer(try await connection.send(method, path: path, query: query, body: body, to: "lambda", as: credentials, region: region))
+        return SecretsAnswer(
+            try await connection.send(
+                method, path: path, query: query, body: body, to: "lambda", as: credentials, region: region))
     }
 
     /// Returns the ARN of the identity that signs the calls. Requires no permissions.
@@ -71,7 +77,9 @@ package struct CommandClient {
 
     /// - Parameter ignoredCode: An error code to treat as success.
     @discardableResult
-    package func iam(_ action: String, _ form: [String: String], unless ignoredCode: String = "") async throws -> XMLAnswer {
+    package func iam(_ action: String, _ form: [String: String], unless ignoredCode: String = "") async throws
+        -> XMLAnswer
+    {
         let form = form.map { (name: $0.key, value: $0.value) } + [("Action", action), ("Version", "2010-05-08")]
         let answer = try await connection.query(form, of: "iam", as: try await credentials.current(), region: region)
         let document = XMLAnswer(body: answer.body)
@@ -94,7 +102,9 @@ extension SecretsAnswer {
 extension JSONValue {
     /// Formats a timestamp member as RFC 3339, to whole seconds.
     package func time(_ name: String) -> String? {
-        guard case .number(let number)? = self[name], let seconds = UInt32(number.text.prefix { $0 != "." }) else { return nil }
+        guard case .number(let number)? = self[name], let seconds = UInt32(number.text.prefix { $0 != "." }) else {
+            return nil
+        }
         return UTCTime(millisecondsSince1970: Int64(seconds) * 1_000).text.prefix(19) + "Z"
     }
 }

@@ -26,16 +26,21 @@ package struct ClientTLS: Sendable {
         do {
             let trusted = try authorities.map { try Self.certificates(at: $0) }
             let credential = try identity.map {
-                Credential(certificatePEM: try TextFile.readPEM($0.certificate), privateKeyPEM: try PrivateFile.readText($0.key))
+                Credential(
+                    certificatePEM: try TextFile.readPEM($0.certificate),
+                    privateKeyPEM: try PrivateFile.readText($0.key))
             }
             return try TLSContext.apiClient(trusting: trusted, credential: credential)
         } catch let error as TLSError {
             // Either the CAs or the client certificate may be at fault. Retry without the certificate to find out
             // which.
             if let identity, (try? ClientTLS(authorities: authorities).context()) != nil {
-                throw ClientFailure("'\(identity.certificate)' and '\(identity.key)' are not a client certificate and its key: \(error.reason)")
+                throw ClientFailure(
+                    "'\(identity.certificate)' and '\(identity.key)' are not a client certificate and its key: \(error.reason)"
+                )
             }
-            throw ClientFailure("\(authorities.map { "'\($0)'" } ?? "what the system trusts") holds no authorities: \(error)")
+            throw ClientFailure(
+                "\(authorities.map { "'\($0)'" } ?? "what the system trusts") holds no authorities: \(error)")
         } catch { throw ClientFailure("\(error)") }
     }
 
@@ -47,8 +52,13 @@ package struct ClientTLS: Sendable {
         let names = (try? FileManager.default.subpathsOfDirectory(atPath: path + "/.")) ?? []
         // Deduplicate, since `openssl rehash` gives each file a second name. Skip subdirectories, keys and dangling
         // links.
-        let texts = Set(names.compactMap { try? TextFile.readPEM("\(path)/\($0)") }.filter { $0.contains("-----BEGIN CERTIFICATE-----") })
-        guard !texts.isEmpty else { throw CommandFailure(description: "the folder '\(path)' has no readable file with a PEM certificate") }
+        let texts = Set(
+            names.compactMap { try? TextFile.readPEM("\(path)/\($0)") }.filter {
+                $0.contains("-----BEGIN CERTIFICATE-----")
+            })
+        guard !texts.isEmpty else {
+            throw CommandFailure(description: "the folder '\(path)' has no readable file with a PEM certificate")
+        }
         return texts.sorted().joined(separator: "\n")
     }
 }

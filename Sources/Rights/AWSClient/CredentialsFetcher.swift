@@ -20,7 +20,8 @@ package struct CredentialsFetcher: Sendable {
     package func fetch() async throws(ClientFailure) -> AccessCredentials {
         var user = try settings.identity.userCredentials()
         if case .login(let profile) = settings.identity {
-            user = try await profile.credentials(calling: settings.endpoint, authoritiesFile: settings.authoritiesFile, answerTimeout: answerTimeout)
+            user = try await profile.credentials(
+                calling: settings.endpoint, authoritiesFile: settings.authoritiesFile, answerTimeout: answerTimeout)
         }
         if case .external(let external) = settings.identity { user = try await external.fetch() }
         guard let role = settings.roleARN else {
@@ -46,7 +47,9 @@ package struct CredentialsFetcher: Sendable {
     /// Rereads the token each time, since the platform replaces it before it expires.
     private static func token(_ file: String) throws(ClientFailure) -> String {
         let text: String
-        do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch { throw ClientFailure(error.description) }
+        do throws(CommandFailure) { text = try TextFile.read(file).trimmed } catch {
+            throw ClientFailure(error.description)
+        }
         guard text.isVisibleASCII else { throw ClientFailure("'\(file)' holds no token") }
         return text
     }
@@ -58,9 +61,11 @@ package struct CredentialsFetcher: Sendable {
         let answer = try await connection.query(form, of: "sts", as: user, region: settings.region)
         let document = XMLAnswer(body: answer.body)
         guard answer.status == 200 else {
-            throw ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"), from: server)
+            throw ClientFailure(
+                status: answer.status, code: document.text("Code"), message: document.text("Message"), from: server)
         }
-        guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"), let token = document.text("SessionToken"),
+        guard let id = document.text("AccessKeyId"), let secret = document.secret("SecretAccessKey"),
+            let token = document.text("SessionToken"),
             let expiry = document.time("Expiration"), id.isVisibleASCII, token.isVisibleASCII
         else { throw ClientFailure("the answer of \(settings.endpoint.url) holds no credentials") }
         return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)

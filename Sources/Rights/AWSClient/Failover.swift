@@ -17,9 +17,12 @@ package struct Failover: Sendable {
 
     /// `AWS_ENDPOINT_URL` holds only one address for AWS's tools, so `CONCLAVE_ENDPOINTS` lists all nodes. A list
     /// without that address belongs to another cluster and is ignored.
-    private static func otherNodes(beside endpoints: [APIEndpoint], _ source: ClientSettingsSource) throws(CommandFailure) -> [APIEndpoint] {
+    private static func otherNodes(beside endpoints: [APIEndpoint], _ source: ClientSettingsSource)
+        throws(CommandFailure) -> [APIEndpoint]
+    {
         let name = EnvironmentVariables.name(of: "endpoints")
-        guard endpoints.count == 1, source.given("endpoint-url", in: .flag) == nil, let list = source.variable(name) else { return [] }
+        guard endpoints.count == 1, source.given("endpoint-url", in: .flag) == nil, let list = source.variable(name)
+        else { return [] }
         var nodes: [APIEndpoint] = []
         for item in RawSetting(text: list, origin: name).items { nodes.append(try item.parse(APIEndpoint.parse)) }
         return nodes.contains(endpoints[0]) ? nodes.filter { $0 != endpoints[0] } : []
@@ -29,7 +32,9 @@ package struct Failover: Sendable {
     package var answerTimeout: TimeAmount { .seconds(endpoints.count > 1 ? 8 : 20) }
 
     /// The settings for the first node to try.
-    package func settings(_ source: ClientSettingsSource) throws(CommandFailure) -> ClientSettings { try ClientSettings(source.withEndpoint(endpoints[0])) }
+    package func settings(_ source: ClientSettingsSource) throws(CommandFailure) -> ClientSettings {
+        try ClientSettings(source.withEndpoint(endpoints[0]))
+    }
 
     /// Tries each node once until one responds. A non-retryable error is thrown at once, since the next node would
     /// return the same.
@@ -41,7 +46,9 @@ package struct Failover: Sendable {
             do throws(ClientFailure) {
                 let answer = try await request(endpoints[current])
                 if !reasons.isEmpty {
-                    let metadata: Logger.Metadata = ["endpoint": "\(endpoints[current].url)", "reason": "\(reasons.joined(separator: "; "))"]
+                    let metadata: Logger.Metadata = [
+                        "endpoint": "\(endpoints[current].url)", "reason": "\(reasons.joined(separator: "; "))",
+                    ]
                     logger?.warning("changed to another node", metadata: metadata)
                 }
                 return answer
@@ -54,11 +61,16 @@ package struct Failover: Sendable {
         throw ClientFailure(reasons.joined(separator: "; "), isRetryable: true)
     }
 
-    package mutating func fetchCredentials(_ settings: ClientSettings, logger: Logger?) async throws(ClientFailure) -> AccessCredentials {
+    package mutating func fetchCredentials(_ settings: ClientSettings, logger: Logger?) async throws(ClientFailure)
+        -> AccessCredentials
+    {
         // No node is involved here, so a failure is not a reason to fail over.
-        if case .external(let external) = settings.identity, settings.roleARN == nil { return try await external.fetch() }
+        if case .external(let external) = settings.identity, settings.roleARN == nil {
+            return try await external.fetch()
+        }
         let timeout = answerTimeout
-        return try await send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> AccessCredentials in
+        return try await send(logger: logger) {
+            (endpoint: APIEndpoint) async throws(ClientFailure) -> AccessCredentials in
             try await CredentialsFetcher(settings: settings.withEndpoint(endpoint), answerTimeout: timeout).fetch()
         }
     }

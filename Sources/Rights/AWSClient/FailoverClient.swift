@@ -49,8 +49,10 @@ package struct FailoverClient: Sendable {
         defer { self.nodes = nodes }
         var busy: SecretsAnswer?
         do throws(ClientFailure) {
-            return try await nodes.send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> SecretsAnswer in
-                let answer = try await connect(to: endpoint).call(operation, of: service, as: credentials, region: settings.region, write)
+            return try await nodes.send(logger: logger) {
+                (endpoint: APIEndpoint) async throws(ClientFailure) -> SecretsAnswer in
+                let answer = try await connect(to: endpoint).call(
+                    operation, of: service, as: credentials, region: settings.region, write)
                 let failure = ClientFailure(status: answer.status, code: answer.code, message: answer.message)
                 guard failure.isRetryable else { return answer }
                 busy = answer
@@ -65,7 +67,9 @@ package struct FailoverClient: Sendable {
     package func close() async { await connection?.close() }
 
     private mutating func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
-        if let credentials, !renewsCredentials || credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return credentials }
+        if let credentials, !renewsCredentials || credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
+            return credentials
+        }
         let new = try await nodes.fetchCredentials(settings, logger: logger)
         credentials = new
         return new

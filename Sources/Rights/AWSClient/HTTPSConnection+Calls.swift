@@ -19,7 +19,8 @@ extension HTTPSConnection {
         let body = Self.body(write)
         let isSSM = service == ParameterEntry.service
         let answer = try await post(
-            target: "\(service).\(operation)", service: isSSM ? "ssm" : service.lowercased(), body: body, as: credentials, region: region)
+            target: "\(service).\(operation)", service: isSSM ? "ssm" : service.lowercased(), body: body,
+            as: credentials, region: region)
         return SecretsAnswer(answer, hasParameters: isSSM && operation.hasPrefix("GetParameter"))
     }
 
@@ -47,15 +48,18 @@ extension HTTPSConnection {
     ///   - path: Percent-encoded.
     ///   - query: Percent-encoded, without the question mark.
     func send(
-        _ method: HTTPMethod, path: String = "/", query: String = "", headers: [(name: String, value: String)] = [], body: ByteBuffer,
+        _ method: HTTPMethod, path: String = "/", query: String = "", headers: [(name: String, value: String)] = [],
+        body: ByteBuffer,
         to service: String, as credentials: AccessCredentials?, region: String
     ) async throws(ClientFailure) -> ClientResponse {
         var headers = [(name: "host", value: endpoint.hostHeader)] + headers
         if let credentials {
             if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
-            let signer = RequestSigner(accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: region, service: service)
+            let signer = RequestSigner(
+                accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: region, service: service)
             headers += signer.sign(
-                method: method.rawValue, path: path, query: query, headers: headers, body: body.readableBytesSpan, now: WallClock.milliseconds)
+                method: method.rawValue, path: path, query: query, headers: headers, body: body.readableBytesSpan,
+                now: WallClock.milliseconds)
         }
         // An object store's STS may be behind a firewall that rejects requests without a User-Agent. The header is
         // unsigned, since proxies change it.
@@ -74,7 +78,8 @@ extension HTTPSConnection {
 
 extension ClientResponse {
     fileprivate var rejectsSession: Bool {
-        guard (400..<500).contains(status), let code = SecretsAnswer(self).code ?? XMLAnswer(body: body).text("Code") else { return false }
+        guard (400..<500).contains(status), let code = SecretsAnswer(self).code ?? XMLAnswer(body: body).text("Code")
+        else { return false }
         return ["UnrecognizedClientException", "InvalidClientTokenId"].contains(code)
     }
 }

@@ -27,18 +27,21 @@ package struct HTTPSConnection: Sendable {
     }
 
     package static func open(
-        _ endpoint: APIEndpoint, tls: ClientTLS, answerTimeout: TimeAmount = .seconds(20), answerByteCountMax: Int = answerByteCountDefault
+        _ endpoint: APIEndpoint, tls: ClientTLS, answerTimeout: TimeAmount = .seconds(20),
+        answerByteCountMax: Int = answerByteCountDefault
     ) async throws(ClientFailure) -> HTTPSConnection {
         let context = try tls.context()
         return try await open(
-            endpoint, dialing: endpoint.address.host, context: context, advice: tls.advice, answerTimeout: answerTimeout,
+            endpoint, dialing: endpoint.address.host, context: context, advice: tls.advice,
+            answerTimeout: answerTimeout,
             answerByteCountMax: answerByteCountMax)
     }
 
     /// - Parameter host: The endpoint's host name or one of its IP addresses. A proxy is given exactly this value, so
     ///   it cannot choose a different address than the caller has checked.
     package static func open(
-        _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice, answerTimeout: TimeAmount,
+        _ endpoint: APIEndpoint, dialing host: String, context: TLSContext, advice: String = ClientTLS.clusterAdvice,
+        answerTimeout: TimeAmount,
         answerByteCountMax: Int = answerByteCountDefault
     ) async throws(ClientFailure) -> HTTPSConnection {
         let address = endpoint.address
@@ -47,7 +50,8 @@ package struct HTTPSConnection: Sendable {
             let ready = loop.makePromise(of: Void.self)
             do {
                 // Add the handlers in the same event loop tick as the connect, before any data from the server is read.
-                let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing { channel in
+                let channel = try await dial(host, port: address.port, through: proxy, on: loop).flatMapThrowing {
+                    channel in
                     let pipeline = channel.pipeline.syncOperations
                     try pipeline.addHTTPClientHandlers()
                     try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: answerByteCountMax))
@@ -67,18 +71,25 @@ package struct HTTPSConnection: Sendable {
             }
         }
         if let proxy = OutgoingProxy.choose(for: address, dialing: host, variable: EnvironmentVariables.text) {
-            return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) { try await connect(through: $0) }
+            return try await ProxyFallback.open(endpoint, through: proxy, advice: advice) {
+                try await connect(through: $0)
+            }
         }
         do { return try await connect(through: nil) } catch { throw ClientFailure(error, at: endpoint, advice: advice) }
     }
 
     /// Opens a channel to the host, directly or through a proxy tunnel.
-    private static func dial(_ host: String, port: UInt16, through proxy: OutgoingProxy?, on loop: any EventLoop) throws -> EventLoopFuture<
-        any Channel
-    > {
-        let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(.tcpOption(.tcp_nodelay), value: 1)
+    private static func dial(_ host: String, port: UInt16, through proxy: OutgoingProxy?, on loop: any EventLoop) throws
+        -> EventLoopFuture<
+            any Channel
+        >
+    {
+        let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelOption(
+            .tcpOption(.tcp_nodelay), value: 1)
         guard let proxy else { return bootstrap.connect(host: host, port: Int(port)) }
-        guard let target = NodeAddress(host: host, port: port) else { throw ClientFailure("no proxy can be asked for the address \(host)") }
+        guard let target = NodeAddress(host: host, port: port) else {
+            throw ClientFailure("no proxy can be asked for the address \(host)")
+        }
         // Verify the proxy against the system's CAs, as curl does. The server's CAs do not apply to it.
         let context = proxy.hasTLS ? try TLSContext.apiClient(trusting: nil) : nil
         return bootstrap.connect(host: proxy.address.host, port: Int(proxy.address.port)).flatMap { channel in
@@ -94,18 +105,23 @@ package struct HTTPSConnection: Sendable {
             return opened.futureResult.map { channel }.flatMapErrorThrowing { error in
                 channel.close(promise: nil)
                 guard let reason = ClientFailure.certificateError(in: error) else { throw error }
-                throw ClientFailure("the proxy's own certificate is not trusted (\(reason)); add its authority to the system's")
+                throw ClientFailure(
+                    "the proxy's own certificate is not trusted (\(reason)); add its authority to the system's")
             }
         }
     }
 
     /// - Parameter body: Wiped after sending, so its storage must not be shared.
-    package func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer) async throws(ClientFailure) -> ClientResponse {
+    package func post(_ uri: String = "/", headers: [(name: String, value: String)], body: ByteBuffer)
+        async throws(ClientFailure) -> ClientResponse
+    {
         try await send(.POST, uri, headers: headers, body: body)
     }
 
     /// - Parameter uri: Percent-encoded.
-    package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure) -> ClientResponse {
+    package func get(_ uri: String, headers: [(name: String, value: String)]) async throws(ClientFailure)
+        -> ClientResponse
+    {
         try await send(.GET, uri, headers: headers, body: ByteBuffer())
     }
 

@@ -22,6 +22,8 @@ package enum LoopbackHost {
     }
 
     private static func isPort(_ rest: Substring) -> Bool {
-        rest.isEmpty || rest.first == ":" && rest.dropFirst().utf8.allSatisfy { (0x30...0x39).contains($0) } && UInt16(rest.dropFirst()) != nil
+        rest.isEmpty
+            || rest.first == ":" && rest.dropFirst().utf8.allSatisfy { (0x30...0x39).contains($0) }
+                && UInt16(rest.dropFirst()) != nil
     }
 }

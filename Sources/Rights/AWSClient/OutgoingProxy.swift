@@ -14,9 +14,13 @@ struct OutgoingProxy: Sendable {
     ///
     /// - Parameter host: The host to dial: the name in `target`, or an address that the caller has resolved for it.
     /// - Returns: A failure if the variable does not name a usable proxy. The error never quotes the variable's value.
-    static func choose(for target: NodeAddress, dialing host: String, variable: (String) -> String?) -> Result<OutgoingProxy, InvalidValue>? {
+    static func choose(for target: NodeAddress, dialing host: String, variable: (String) -> String?) -> Result<
+        OutgoingProxy, InvalidValue
+    >? {
         // The lower-case variable takes precedence, as in curl and botocore.
-        guard let text = (variable("https_proxy") ?? variable("HTTPS_PROXY"))?.trimmed, !text.isEmpty else { return nil }
+        guard let text = (variable("https_proxy") ?? variable("HTTPS_PROXY"))?.trimmed, !text.isEmpty else {
+            return nil
+        }
         let exceptions = ProxyExceptions(variable("no_proxy") ?? variable("NO_PROXY") ?? "")
         if [target.host, host].contains(where: { exceptions.contains($0, port: target.port) }) { return nil }
         do throws(InvalidValue) { return .success(try parse(text)) } catch { return .failure(error) }
@@ -31,10 +35,14 @@ struct OutgoingProxy: Sendable {
         let atSign = rest.lastIndex(of: "@")
         var hostAndPort = atSign.map { rest[$0...].dropFirst() } ?? rest
         if hostAndPort.hasSuffix("/") { hostAndPort.removeLast() }
-        guard !rest.contains("://"), let address = NodeAddress(String(hostAndPort)) ?? NodeAddress("\(hostAndPort):\(hasTLS ? 443 : 80)") else {
-            throw InvalidValue("HTTPS_PROXY is not an address like http://proxy.example.org:3128; SOCKS is not supported")
+        guard !rest.contains("://"),
+            let address = NodeAddress(String(hostAndPort)) ?? NodeAddress("\(hostAndPort):\(hasTLS ? 443 : 80)")
+        else {
+            throw InvalidValue(
+                "HTTPS_PROXY is not an address like http://proxy.example.org:3128; SOCKS is not supported")
         }
         let login = atSign.map { rest[..<$0] }.map { $0.percentDecoded + ($0.contains(":") ? [] : [UInt8(ascii: ":")]) }
-        return OutgoingProxy(address: address, hasTLS: hasTLS, authorization: login.map { "Basic " + Data($0).base64EncodedString() })
+        return OutgoingProxy(
+            address: address, hasTLS: hasTLS, authorization: login.map { "Basic " + Data($0).base64EncodedString() })
     }
 }

@@ -47,7 +47,11 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         let request = unwrapOutboundIn(data)
         guard case .idle = state else {
             request.body.wipe()
-            if case .ended(let error) = state { promise?.fail(error) } else { promise?.fail(ChannelError.operationUnsupported) }
+            if case .ended(let error) = state {
+                promise?.fail(error)
+            } else {
+                promise?.fail(ChannelError.operationUnsupported)
+            }
             return
         }
         let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: answerTimeout) {
@@ -65,7 +69,9 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         let body = SecretBytes(copying: received.readableBytesSpan)
         // Safe to wipe, since the aggregator has released the buffer.
         received.wipe()
-        guard case .awaitingResponse(let answer, let deadline) = state else { return end(context, ChannelError.operationUnsupported) }
+        guard case .awaitingResponse(let answer, let deadline) = state else {
+            return end(context, ChannelError.operationUnsupported)
+        }
         deadline.cancel()
         state = .idle
         // Close before the caller resumes and sends its next request on this connection. The server may wait for this
@@ -75,7 +81,8 @@ final class OutgoingRequestHandler: ChannelDuplexHandler {
         let headers = response.head.headers
         answer.succeed(
             ClientResponse(
-                status: status, body: body, location: headers.first(name: "location"), retryAfter: headers.first(name: "retry-after"),
+                status: status, body: body, location: headers.first(name: "location"),
+                retryAfter: headers.first(name: "retry-after"),
                 entityTag: headers.first(name: "etag"), contentRange: headers.first(name: "content-range")))
     }
 

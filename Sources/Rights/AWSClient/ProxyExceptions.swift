@@ -11,7 +11,9 @@ struct ProxyExceptions {
 
     private let entries: [String]
 
-    init(_ list: String) { entries = Self.local + list.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init) }
+    init(_ list: String) {
+        entries = Self.local + list.lowercased().split { $0 == "," || $0.isWhitespace }.map(String.init)
+    }
 
     /// - Parameter host: A host name, or an IP address without brackets.
     func contains(_ host: String, port: UInt16) -> Bool {
@@ -30,7 +32,8 @@ struct ProxyExceptions {
 
     /// - Parameter pattern: An address, or a network in CIDR notation.
     private static func network(_ pattern: String, contains address: UInt128) -> Bool {
-        let parts = pattern.filter { $0 != "[" && $0 != "]" }.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = pattern.filter { $0 != "[" && $0 != "]" }.split(
+            separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         guard let start = bits(of: String(parts[0])) else { return false }
         let width = parts[0].contains(":") ? 128 : 32
         guard let length = parts.count == 1 ? width : Int(parts[1]), (0...width).contains(length) else { return false }
@@ -40,9 +43,13 @@ struct ProxyExceptions {
     /// Parses an IP address. An IPv4 address is returned in its IPv4-mapped IPv6 form.
     private static func bits(of address: String) -> UInt128? {
         var bytes = [UInt8](repeating: 0, count: 16)
-        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else { return nil }
+        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else {
+            return nil
+        }
         return bytes.reduce(UInt128(0)) { $0 << 8 | UInt128($1) }
     }
 
-    private static func withoutEmptyLabels(_ name: String) -> String { name.split(separator: ".").joined(separator: ".") }
+    private static func withoutEmptyLabels(_ name: String) -> String {
+        name.split(separator: ".").joined(separator: ".")
+    }
 }

@@ -26,13 +26,17 @@ enum ProxyFallback {
             directUntil.withLock { $0[target] = nil }
         }
         let proxyError: any Error
-        do { return try await connect(try proxy.mapError { ClientFailure($0.reason) }.get()) } catch { proxyError = error }
+        do { return try await connect(try proxy.mapError { ClientFailure($0.reason) }.get()) } catch {
+            proxyError = error
+        }
         let name = (try? proxy.get()).map { "the proxy \($0.address)" } ?? "the proxy"
         let reason = ClientFailure.reason(proxyError, advice: advice)
         if directError == nil, Task.isCancelled {
             // The caller's deadline may be shorter than the proxy timeout, so make its next attempt try a direct
             // connection first.
-            if preferDirect(target) { logger.warning("the proxy failed", metadata: ["to": "\(endpoint.url)", "error": "\(name): \(reason)"]) }
+            if preferDirect(target) {
+                logger.warning("the proxy failed", metadata: ["to": "\(endpoint.url)", "error": "\(name): \(reason)"])
+            }
         } else if directError == nil {
             do {
                 let connection = try await connect(nil)
@@ -45,8 +49,11 @@ enum ProxyFallback {
             } catch { directError = error }
         }
         let direct = directError.map { ", nor directly: " + ClientFailure.reason($0, advice: advice) } ?? ""
-        var failure = ClientFailure("no answer from \(endpoint.url) through \(name) (\(reason))\(direct)", isRetryable: true)
-        failure.certificateError = ClientFailure.certificateError(in: proxyError) ?? directError.flatMap { ClientFailure.certificateError(in: $0) }
+        var failure = ClientFailure(
+            "no answer from \(endpoint.url) through \(name) (\(reason))\(direct)", isRetryable: true)
+        failure.certificateError =
+            ClientFailure.certificateError(in: proxyError)
+            ?? directError.flatMap { ClientFailure.certificateError(in: $0) }
         throw failure
     }
 

@@ -18,9 +18,10 @@ package actor ReconnectingClient {
 
     package nonisolated var endpoint: APIEndpoint { settings.endpoint }
 
-    package init(_ settings: ClientSettings, answerByteCountMax: Int) { 
-    self.settings = settings
-    self.answerByteCountMax = answerByteCountMax }
+    package init(_ settings: ClientSettings, answerByteCountMax: Int) {
+        self.settings = settings
+        self.answerByteCountMax = answerByteCountMax
+    }
 
     /// - Parameter allowsStaleRead: Whether to fall back to a stale read if the cluster has no quorum.
     /// - Returns: The response's JSON body.
@@ -38,21 +39,24 @@ package actor ReconnectingClient {
                 isStale = true
             } else if refusal.code == "UnknownOperationException" {
                 throw ClientFailure(
-                    "\(settings.endpoint.url) does not offer \(operation); upgrade its node to release 0.9.0, or use --data-dir on the node")
+                    "\(settings.endpoint.url) does not offer \(operation); upgrade its node to release 0.9.0, or use --data-dir on the node"
+                )
             } else {
                 throw ClientFailure(status: answer.status, code: refusal.code, message: refusal.message)
             }
         }
     }
 
-    private func send(_ operation: String, _ json: [UInt8], isStale: Bool) async throws(ClientFailure) -> ClientResponse {
+    private func send(_ operation: String, _ json: [UInt8], isStale: Bool) async throws(ClientFailure) -> ClientResponse
+    {
         let credentials = try await currentCredentials()
         let region = settings.region
         let headers =
             [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "Conclave.\(operation)")]
             + (isStale ? [("x-conclave-consistency", "stale")] : [])
         func send(on connection: HTTPSConnection) async throws(ClientFailure) -> ClientResponse {
-            try await connection.send(.POST, headers: headers, body: ByteBuffer(bytes: json), to: "conclave", as: credentials, region: region)
+            try await connection.send(
+                .POST, headers: headers, body: ByteBuffer(bytes: json), to: "conclave", as: credentials, region: region)
         }
         if let connection, connection.isOpen, let answer = try? await send(on: connection) { return answer }
         let fresh = try await HTTPSConnection.open(
@@ -64,7 +68,9 @@ package actor ReconnectingClient {
 
     /// Credentials without an expiry are reread each time, since another program may rotate them in their file.
     private func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
-        if let credentials, let expiry = credentials.expiry, expiry - Self.renewalLeadSeconds > WallClock.seconds { return credentials }
+        if let credentials, let expiry = credentials.expiry, expiry - Self.renewalLeadSeconds > WallClock.seconds {
+            return credentials
+        }
         let fetched = try await CredentialsFetcher(settings: settings).fetch()
         credentials = fetched
         return fetched

@@ -21,9 +21,13 @@ package struct RetryingConnection {
     private let answerByteCountMax: Int
     private var connection: HTTPSConnection?
 
-    package init(endpoint: APIEndpoint, authoritiesFile: String?) { self.init(endpoint: endpoint, tls: ClientTLS(authorities: authoritiesFile)) }
+    package init(endpoint: APIEndpoint, authoritiesFile: String?) {
+        self.init(endpoint: endpoint, tls: ClientTLS(authorities: authoritiesFile))
+    }
 
-    package init(endpoint: APIEndpoint, tls: ClientTLS, answerByteCountMax: Int = HTTPSConnection.answerByteCountDefault) {
+    package init(
+        endpoint: APIEndpoint, tls: ClientTLS, answerByteCountMax: Int = HTTPSConnection.answerByteCountDefault
+    ) {
         self.endpoint = endpoint
         self.tls = tls
         self.answerByteCountMax = answerByteCountMax
@@ -41,7 +45,9 @@ package struct RetryingConnection {
                 // Vault and AWS send seconds. If the header is a date or is missing, back off exponentially.
                 let seconds = max(retryAfter.flatMap { Int($0) } ?? min(waited, Self.backoffSecondsMax), 1)
                 guard seconds <= Self.waitSecondsMax - waited, !Task.isCancelled else {
-                    throw ClientFailure("the rate limit of \(endpoint.url) lasts more than an hour; raise the limit, or run the command again later")
+                    throw ClientFailure(
+                        "the rate limit of \(endpoint.url) lasts more than an hour; raise the limit, or run the command again later"
+                    )
                 }
                 FileHandles.printToStandardError("\(endpoint.url) limits the rate of requests; waiting \(seconds) s.")
                 try? await Task.sleep(for: .seconds(seconds))
@@ -50,7 +56,9 @@ package struct RetryingConnection {
         }
     }
 
-    private mutating func retrying<Answer>(_ request: (HTTPSConnection) async throws(ClientFailure) -> Answer) async throws(ClientFailure) -> Answer {
+    private mutating func retrying<Answer>(_ request: (HTTPSConnection) async throws(ClientFailure) -> Answer)
+        async throws(ClientFailure) -> Answer
+    {
         var schedule = RetrySchedule(due: .now)
         var attempt = 1
         while true {
@@ -60,7 +68,8 @@ package struct RetryingConnection {
             } catch {
                 await connection?.close()
                 connection = nil
-                guard error.isRetryable, error.certificateError == nil, !error.isTooLong, attempt < Self.attemptsMax else { throw error }
+                guard error.isRetryable, error.certificateError == nil, !error.isTooLong, attempt < Self.attemptsMax
+                else { throw error }
             }
             attempt += 1
             schedule.recordFailure(at: .now, jitter: .random(in: 0...1))
@@ -97,19 +106,24 @@ package struct SecretsClient {
     /// - Returns: The response, which may be a refusal.
     /// - Throws: ``ClientFailure`` if the service does not respond, or only reports that it is busy.
     package mutating func call(
-        _ operation: String, of service: String = "secretsmanager", isRepeatable: Bool = true, _ write: (inout JSONWriter) -> Void
+        _ operation: String, of service: String = "secretsmanager", isRepeatable: Bool = true,
+        _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretsAnswer {
         let credentials = self.credentials
         let region = self.region
-        return try await connection.send { connection async throws(ClientFailure) -> RetryingConnection.Outcome<SecretsAnswer> in
+        return try await connection.send {
+            connection async throws(ClientFailure) -> RetryingConnection.Outcome<SecretsAnswer> in
             let signer = try await credentials.current()
             do throws(ClientFailure) {
                 let answer = try await connection.call(operation, of: service, as: signer, region: region, write)
                 if answer.isThrottled { return .rateLimited(retryAfter: nil) }
-                guard answer.status < 500 else { throw ClientFailure(busy: connection.endpoint, refusal: answer.refusal) }
+                guard answer.status < 500 else {
+                    throw ClientFailure(busy: connection.endpoint, refusal: answer.refusal)
+                }
                 return .answered(answer)
             } catch {
-                throw isRepeatable || !error.isRetryable ? error : ClientFailure("\(error); run the command again to continue")
+                throw isRepeatable || !error.isRetryable
+                    ? error : ClientFailure("\(error); run the command again to continue")
             }
         }
     }

@@ -18,7 +18,8 @@ package struct SecretsAnswer: Sendable {
         status = answer.status
         var limits = JSONLimits()
         limits.values = Self.valuesMax
-        members = try? JSONReader.read(answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
+        members = try? JSONReader.read(
+            answer.body.bytes, secretMembers: hasParameters ? ["Value"] : Self.secretMembers, limits: limits)
     }
 
     /// The error code, if the response is an error.
@@ -33,7 +34,9 @@ package struct SecretsAnswer: Sendable {
 
     package var value: FetchedSecretValue? {
         if case .secret(let text)? = members?["SecretString"] { return FetchedSecretValue(isText: true, bytes: text) }
-        if case .secret(let text)? = members?["SecretBinary"] { return Base64.decode(text).map { FetchedSecretValue(isText: false, bytes: $0) } }
+        if case .secret(let text)? = members?["SecretBinary"] {
+            return Base64.decode(text).map { FetchedSecretValue(isText: false, bytes: $0) }
+        }
         return nil
     }
 }
@@ -49,6 +52,7 @@ package struct FetchedSecretValue: Sendable, Equatable {
     }
 
     package static func == (left: FetchedSecretValue, right: FetchedSecretValue) -> Bool {
-        left.isText == right.isText && left.bytes.withUnsafeBytes { left in right.bytes.withUnsafeBytes { left.elementsEqual($0) } }
+        left.isText == right.isText
+            && left.bytes.withUnsafeBytes { left in right.bytes.withUnsafeBytes { left.elementsEqual($0) } }
     }
 }

@@ -27,7 +27,9 @@ final class TunnelHandler: ChannelInboundHandler {
     /// Sends the CONNECT request. The channel must be active, with TLS to the proxy already in place if the proxy uses
     /// it.
     func start(on channel: any Channel) {
-        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) { self.finish(.failure(ResponseTimeoutError())) }
+        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) {
+            self.finish(.failure(ResponseTimeoutError()))
+        }
         channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
     }
 
@@ -36,7 +38,9 @@ final class TunnelHandler: ChannelInboundHandler {
         // No data follows the headers of a successful response, since in TLS the client sends first.
         head += unwrapInboundIn(data).readableBytesView.filter { $0 != UInt8(ascii: "\r") }
         let text = String(decoding: head, as: UTF8.self)
-        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), head.count <= Self.headByteCountMax else { return fail(nil) }
+        guard text.hasPrefix("HTTP/1.") || "HTTP/1.".hasPrefix(text), head.count <= Self.headByteCountMax else {
+            return fail(nil)
+        }
         guard text.contains("\n\n") else { return }
         let status = text.split(maxSplits: 2, whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) }
         if let status, (200..<300).contains(status) { finish(.success(())) } else { fail(status) }

@@ -19,7 +19,9 @@ package struct VersionPlan {
         let unlabelled = labels.indices.filter { labels[$0].isEmpty }
         let current = labels.indices.filter { labels[$0].contains(Self.currentLabel) }
         let others = labels.indices.filter { !unlabelled.contains($0) && !current.contains($0) }
-        writes = current.map { ($0, labels[$0]) } + unlabelled.map { ($0, [Self.previousLabel]) } + others.map { ($0, labels[$0]) }
+        writes =
+            current.map { ($0, labels[$0]) } + unlabelled.map { ($0, [Self.previousLabel]) }
+            + others.map { ($0, labels[$0]) }
         restorePreviousTo = current.first { labels[$0].contains(Self.previousLabel) }
         removePreviousFrom = others.contains { labels[$0].contains(Self.previousLabel) } ? nil : unlabelled.last
     }

@@ -13,18 +13,24 @@ package struct XMLAnswer {
     }
 
     /// Returns the first such element's text as secret bytes. Meant for Base64, which needs no unescaping.
-    package func secret(_ element: String) -> SecretBytes? { content(element) { $0.isEmpty ? nil : SecretBytes(copying: $0) } }
+    package func secret(_ element: String) -> SecretBytes? {
+        content(element) { $0.isEmpty ? nil : SecretBytes(copying: $0) }
+    }
 
     /// Returns the unescaped texts of all elements with that name.
     package func texts(_ element: String) -> [String] {
-        body.revealed.split(separator: "<\(element)>").dropFirst().map { Self.unescaped(String($0.prefix { $0 != "<" })) }
+        body.revealed.split(separator: "<\(element)>").dropFirst().map {
+            Self.unescaped(String($0.prefix { $0 != "<" }))
+        }
     }
 
     /// Parses an ISO 8601 element into seconds since 1970.
     func time(_ element: String) -> Int64? {
         guard let text = text(element)?.split(separator: ".").first else { return nil }
         // Dropping the fractional seconds also drops the trailing Z.
-        guard let date = try? Date(text.hasSuffix("Z") ? String(text) : String(text) + "Z", strategy: .iso8601) else { return nil }
+        guard let date = try? Date(text.hasSuffix("Z") ? String(text) : String(text) + "Z", strategy: .iso8601) else {
+            return nil
+        }
         return Int64(date.timeIntervalSince1970)
     }
 

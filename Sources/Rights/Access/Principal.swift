@@ -53,47 +53,49 @@ package final class Principal: Equatable, Sendable {
         self.account = account
         self.kind = kind
         self.accessKeyID = accessKeyID
-        func arn(_ service: String, _ resource: String) -> String { "arn:\(partition):\(service)::\(account):\(resource)" }
+        func arn(_ service: String, _ resource: String) -> String {
+            "arn:\(partition):\(service)::\(account):\(resource)"
+        }
         switch kind {
-        case .root: 
-        self.arn = arn("iam", "root")
-        userID = account
-        case .user(let user): 
-        self.arn = arn("iam", "user\(user.path)\(user.name)")
-        userID = user.id
-        case .session(let session):
-            switch session.source {
-            case .role(let id, let name): 
-            self.arn = arn("sts", "assumed-role/\(name)/\(session.name)")
-            userID = "\(id):\(session.name)"
-            case .root: 
+        case .root:
             self.arn = arn("iam", "root")
             userID = account
-            case .user(let user): 
+        case .user(let user):
             self.arn = arn("iam", "user\(user.path)\(user.name)")
             userID = user.id
-            case .federatedUser: 
-            self.arn = arn("sts", "federated-user/\(session.name)")
-            userID = "\(account):\(session.name)"
+        case .session(let session):
+            switch session.source {
+            case .role(let id, let name):
+                self.arn = arn("sts", "assumed-role/\(name)/\(session.name)")
+                userID = "\(id):\(session.name)"
+            case .root:
+                self.arn = arn("iam", "root")
+                userID = account
+            case .user(let user):
+                self.arn = arn("iam", "user\(user.path)\(user.name)")
+                userID = user.id
+            case .federatedUser:
+                self.arn = arn("sts", "federated-user/\(session.name)")
+                userID = "\(account):\(session.name)"
             }
-        case .anonymous: 
-        self.arn = "anonymous"
-        userID = "anonymous"
+        case .anonymous:
+            self.arn = "anonymous"
+            userID = "anonymous"
         }
         let session: Session? = if case .session(let session) = kind { session } else { nil }
         runnerClaim = session?.runnerClaim
         switch session?.source {
-        case .role(let id, _): 
-        ownerID = id
-        isInRole = true
+        case .role(let id, _):
+            ownerID = id
+            isInRole = true
         // A user can create any number of federated names, so they all count as that user. The root's federated users
         // have no ID but their name.
-        case .federatedUser(of: let user?): 
-        ownerID = user.id
-        isInRole = false
-        default: 
-        ownerID = userID
-        isInRole = false
+        case .federatedUser(of: let user?):
+            ownerID = user.id
+            isInRole = false
+        default:
+            ownerID = userID
+            isInRole = false
         }
     }
 
@@ -123,6 +125,8 @@ package final class Principal: Equatable, Sendable {
     }
 
     package static func == (a: Principal, b: Principal) -> Bool {
-        a === b || (a.accessKeyID == b.accessKeyID && a.account == b.account && a.arn == b.arn && a.userID == b.userID && a.kind == b.kind)
+        a === b
+            || (a.accessKeyID == b.accessKeyID && a.account == b.account && a.arn == b.arn && a.userID == b.userID
+                && a.kind == b.kind)
     }
 }

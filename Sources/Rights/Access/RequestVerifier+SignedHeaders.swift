@@ -27,13 +27,17 @@ extension RequestVerifier {
     ) throws(AuthenticationFailure) -> CanonicalRequest {
         // Reserve space for everything but the body, plus the hash and the growth of the canonical query.
         var canonical = CanonicalRequest(reservingCapacity: 256 + max(0, bytes.byteCount - request.layout.body.count))
-        canonical.appendRequestLine(request.layout, in: bytes, query: request.query, leavingOut: claim.signatureParameter)
-        let signed = try appendSignedHeaders(claim.signedHeaders, in: text, request.layout.fields, bytes, to: &canonical)
+        canonical.appendRequestLine(
+            request.layout, in: bytes, query: request.query, leavingOut: claim.signatureParameter)
+        let signed = try appendSignedHeaders(
+            claim.signedHeaders, in: text, request.layout.fields, bytes, to: &canonical)
 
         if let unsigned = request.headers.steering.first(notIn: signed) {
             throw .refused(.unsignedHeader(CallerText.escaped(request.layout.fields[unsigned].name, of: bytes)))
         }
-        let bodyHash = request.layout.bodyHash.map { Digest(bytes32: $0.span.bytes) } ?? SHA256.hash(bytes.extracting(request.layout.body))
+        let bodyHash =
+            request.layout.bodyHash.map { Digest(bytes32: $0.span.bytes) }
+            ?? SHA256.hash(bytes.extracting(request.layout.body))
         if let sent = request.headers.contentDigest, Digest(hex: bytes.extracting(sent)) != bodyHash {
             throw .refused(.wrongContentDigest)
         }
@@ -42,7 +46,8 @@ extension RequestVerifier {
     }
 
     private static func appendSignedHeaders(
-        _ names: Range<Int>, in text: RawSpan, _ fields: [RequestLayout.Field], _ bytes: RawSpan, to canonical: inout CanonicalRequest
+        _ names: Range<Int>, in text: RawSpan, _ fields: [RequestLayout.Field], _ bytes: RawSpan,
+        to canonical: inout CanonicalRequest
     ) throws(AuthenticationFailure) -> FieldSet {
         var signed = FieldSet()
         var previous: Range<Int>?
@@ -57,7 +62,9 @@ extension RequestVerifier {
                 throw .refused(.malformedSignedHeaders)
             }
             let matchedFields = canonical.appendHeader(name, of: text, fields, in: bytes)
-            guard !matchedFields.isEmpty else { throw .refused(.absentSignedHeader(CallerText.escaped(name, of: text))) }
+            guard !matchedFields.isEmpty else {
+                throw .refused(.absentSignedHeader(CallerText.escaped(name, of: text)))
+            }
             signed.formUnion(matchedFields)
             previous = name
             start = end + 1

@@ -46,7 +46,11 @@ final class SigningKeyCache: Sendable {
         if let staleID { entries.removeValue(for: staleID) }
         counts.withLocal { $0.uses += 1 }
         let id = accessKey.id
-        if let cached = entries.value(for: id, where: { $0.belongs(to: accessKey) && $0.signingKey(day) != nil })?.signingKey(day) { return cached }
+        if let cached = entries.value(for: id, where: { $0.belongs(to: accessKey) && $0.signingKey(day) != nil })?
+            .signingKey(day)
+        {
+            return cached
+        }
         let key = derive()
         counts.withLocal { $0.derivations += 1 }
         let other = entries.value(for: id) { $0.belongs(to: accessKey) }?.days.first { $0.day != day }
@@ -59,9 +63,10 @@ final class SigningKeyCache: Sendable {
         var uses = UInt64(0)
         var derivations = 0
         let held = entries.values
-        counts.forEach { 
-        uses = uses + $0.uses
-        derivations = derivations + $0.derivations }
+        counts.forEach {
+            uses = uses + $0.uses
+            derivations = derivations + $0.derivations
+        }
         return (uses, derivations, held.count, held.reduce(0) { $0 + $1.days.count })
     }
 

@@ -22,7 +22,9 @@ struct SigningTime: Hashable, Sendable {
     init?(_ range: Range<Int>, of text: RawSpan) {
         guard range.count == Self.textByteCount else { return nil }
         let start = range.lowerBound
-        guard text.byte(at: start + 8) == UInt8(ascii: "T"), text.byte(at: start + 15) == UInt8(ascii: "Z") else { return nil }
+        guard text.byte(at: start + 8) == UInt8(ascii: "T"), text.byte(at: start + 15) == UInt8(ascii: "Z") else {
+            return nil
+        }
         func number(_ offset: Int, _ count: Int) -> Int? {
             var value = 0
             for i in start + offset..<start + offset + count {
@@ -34,7 +36,9 @@ struct SigningTime: Hashable, Sendable {
         guard let year = number(0, 4), let month = number(4, 2), let day = number(6, 2),
             let hour = number(9, 2), let minute = number(11, 2), let second = number(13, 2)
         else { return nil }
-        guard let date = CivilDate(year: year, month: month, day: day), hour < 24, minute < 60, second < 60 else { return nil }
+        guard let date = CivilDate(year: year, month: month, day: day), hour < 24, minute < 60, second < 60 else {
+            return nil
+        }
         secondsSince1970 = date.daysSince1970 * 86_400 + Int64(hour * 3_600 + minute * 60 + second)
     }
 
@@ -43,7 +47,9 @@ struct SigningTime: Hashable, Sendable {
     /// The timestamp's 16-character form.
     var text: String {
         let time = CivilTime(secondsSince1970: secondsSince1970)
-        let date = time.date.year.zeroPadded(to: 4) + time.date.month.zeroPadded(to: 2) + time.date.day.zeroPadded(to: 2)
-        return date + "T" + time.hour.zeroPadded(to: 2) + time.minute.zeroPadded(to: 2) + time.second.zeroPadded(to: 2) + "Z"
+        let date =
+            time.date.year.zeroPadded(to: 4) + time.date.month.zeroPadded(to: 2) + time.date.day.zeroPadded(to: 2)
+        return date + "T" + time.hour.zeroPadded(to: 2) + time.minute.zeroPadded(to: 2) + time.second.zeroPadded(to: 2)
+            + "Z"
     }
 }

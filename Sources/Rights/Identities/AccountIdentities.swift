@@ -45,7 +45,9 @@ package struct AccountIdentities: Sendable {
 
     /// Inserts a record, replacing any record with the same key or the same ID; the latter may have had another name.
     mutating func put<Record: IdentityRecord>(_ record: Record) {
-        let old = record.ids.first.flatMap { self[keyPath: Record.table][id: $0] } ?? self[keyPath: Record.table][record.sortKey]
+        let old =
+            record.ids.first.flatMap { self[keyPath: Record.table][id: $0] }
+            ?? self[keyPath: Record.table][record.sortKey]
         guard record != old else { return }
         if let old, old.sortKey != record.sortKey { remove(old) }
         install(record, byteCount: RowCoding.encode(record).count)
@@ -86,7 +88,8 @@ package struct AccountIdentities: Sendable {
 
     /// The account's total size, all of which every node keeps in memory.
     private var byteCount: Int {
-        accounts.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount + instanceProfiles.byteCount
+        accounts.byteCount + users.byteCount + groups.byteCount + roles.byteCount + policies.byteCount
+            + instanceProfiles.byteCount
             + openIDProviders.byteCount + providerKeys.byteCount + lastUses.byteCount
     }
 
@@ -119,8 +122,12 @@ package struct AccountIdentities: Sendable {
         return dirtyKeys.sorted().map { ($0.bytes, content(of: $0.kind.recordType, at: $0.sortKey)) }
     }
 
-    private mutating func load<Record: IdentityRecord>(_ type: Record.Type, _ key: RowKey, _ content: [UInt8]) throws(UnreadableRow) {
-        guard let record = RowCoding.decode(type, content), record.sortKey == key.sortKey else { throw UnreadableRow(key: key.bytes) }
+    private mutating func load<Record: IdentityRecord>(_ type: Record.Type, _ key: RowKey, _ content: [UInt8])
+        throws(UnreadableRow)
+    {
+        guard let record = RowCoding.decode(type, content), record.sortKey == key.sortKey else {
+            throw UnreadableRow(key: key.bytes)
+        }
         install(record, byteCount: content.count)
     }
 

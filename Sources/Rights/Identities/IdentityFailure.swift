@@ -35,10 +35,14 @@ package struct IdentityFailure: Error, Equatable, Sendable {
     static func alreadyExists(_ message: String) -> IdentityFailure { IdentityFailure(.entityAlreadyExists, message) }
 
     /// Builds a DeleteConflict error. `what` names the step that must precede the deletion.
-    static func deletionBlocked(_ what: String) -> IdentityFailure { IdentityFailure(.deleteConflict, "Cannot delete entity, must \(what) first.") }
+    static func deletionBlocked(_ what: String) -> IdentityFailure {
+        IdentityFailure(.deleteConflict, "Cannot delete entity, must \(what) first.")
+    }
 
     static let documentsTooLong = IdentityFailure(
-        .limitExceeded, "The policy documents of this entity have more than \(Quota.documentBytesMax) bytes together. Remove white space from them.")
+        .limitExceeded,
+        "The policy documents of this entity have more than \(Quota.documentBytesMax) bytes together. Remove white space from them."
+    )
     static let invalidMarker = IdentityFailure(.validationError, "Invalid Marker.")
     /// The double space matches AWS's message.
     static let unreadableARN = IdentityFailure(.validationError, "Invalid ARN:  Could not be parsed!")

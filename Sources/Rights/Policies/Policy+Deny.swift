@@ -39,7 +39,8 @@ extension Policy {
                 let isList = [.known(.tagKeys), .known(.transitiveTagKeys)].contains(condition.key)
                 return DenyCondition(
                     statement: statement.sid.map { "'\($0)'" } ?? "\(number)", text: condition.text, key: condition.key,
-                    isSatisfiable: condition.values != .unreadable && (isNull || !isList || condition.comparison.quantifier != .one))
+                    isSatisfiable: condition.values != .unreadable
+                        && (isNull || !isList || condition.comparison.quantifier != .one))
             }
         }
     }

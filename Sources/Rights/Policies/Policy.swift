@@ -29,15 +29,17 @@ package struct Policy: Sendable {
     }
 
     /// Merges two policies of one resource, so that they are evaluated together.
-    package init(_ one: Policy, and other: Policy?) { 
-    use = one.use
-    arn = nil
-    statements = one.statements + (other?.statements ?? []) }
+    package init(_ one: Policy, and other: Policy?) {
+        use = one.use
+        arn = nil
+        statements = one.statements + (other?.statements ?? [])
+    }
 
-    init(_ statements: [Statement], for use: PolicyUse) { 
-    self.use = use
-    arn = nil
-    self.statements = statements }
+    init(_ statements: [Statement], for use: PolicyUse) {
+        self.use = use
+        arn = nil
+        self.statements = statements
+    }
 
     /// All entries of `Principal` and `NotPrincipal`.
     private var principals: Set<PrincipalPattern> { Set(statements.flatMap { $0.principals?.entries ?? [] }) }

@@ -4,7 +4,8 @@ extension Policy {
     package var isPublic: Bool {
         statements.contains { statement in
             guard statement.isAllow, let principals = statement.principals else { return false }
-            return (principals.isInverted || principals.entries.contains(.everyone)) && !statement.conditions.contains(where: \.pinsCaller)
+            return (principals.isInverted || principals.entries.contains(.everyone))
+                && !statement.conditions.contains(where: \.pinsCaller)
         }
     }
 }
@@ -12,7 +13,8 @@ extension Policy {
 extension Condition {
     /// Keys whose values identify the caller or its location.
     private static let pinningKeys: Set<KnownKey> = [
-        .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .sourceARN, .sourceAccount, .sourceIP,
+        .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .sourceARN,
+        .sourceAccount, .sourceIP,
         .sourceVPC, .sourceVPCEndpoint,
     ]
     /// The shortest prefix lengths at which a network still restricts the caller.
@@ -21,12 +23,16 @@ extension Condition {
 
     /// Whether only specific callers can meet the condition.
     var pinsCaller: Bool {
-        guard case .known(let key) = key, Self.pinningKeys.contains(key), !comparison.isNegated, !comparison.isIfExists, comparison.quantifier != .all
+        guard case .known(let key) = key, Self.pinningKeys.contains(key), !comparison.isNegated, !comparison.isIfExists,
+            comparison.quantifier != .all
         else { return false }
         switch values {
-        case .texts(let patterns), .textsIgnoringCase(let patterns), .arns(let patterns): return !patterns.isEmpty && patterns.allSatisfy(\.isFixed)
+        case .texts(let patterns), .textsIgnoringCase(let patterns), .arns(let patterns):
+            return !patterns.isEmpty && patterns.allSatisfy(\.isFixed)
         case .numbers(let numbers, .equal): return !numbers.isEmpty
-        case .networks(let networks): return !networks.isEmpty && networks.allSatisfy { $0.prefixLength >= ($0.isV4 ? Self.v4BitsMin : Self.v6BitsMin) }
+        case .networks(let networks):
+            return !networks.isEmpty
+                && networks.allSatisfy { $0.prefixLength >= ($0.isV4 ? Self.v4BitsMin : Self.v6BitsMin) }
         case .numbers, .dates, .bools, .binaries, .absence, .unreadable: return false
         }
     }

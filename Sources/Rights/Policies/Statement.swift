@@ -9,7 +9,8 @@ final class Statement: Sendable {
     let conditions: [Condition]
 
     init(
-        sid: String?, isAllow: Bool, principals: InvertibleList<PrincipalPattern>?, actions: InvertibleList<Pattern>, resources: InvertibleList<ResourcePattern>,
+        sid: String?, isAllow: Bool, principals: InvertibleList<PrincipalPattern>?, actions: InvertibleList<Pattern>,
+        resources: InvertibleList<ResourcePattern>,
         conditions: [Condition]
     ) {
         self.sid = sid
@@ -24,13 +25,21 @@ final class Statement: Sendable {
     /// this.
     ///
     /// - Parameter hasBoundary: Whether the caller has a permissions boundary.
-    func applicability(to request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget) -> Applicability {
-        guard actions.selects({ $0.matches(request.action.lowercasedName.span, context, steps) }) else { return .otherAction }
+    func applicability(to request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget)
+        -> Applicability
+    {
+        guard actions.selects({ $0.matches(request.action.lowercasedName.span, context, steps) }) else {
+            return .otherAction
+        }
         guard selects(request.resource, context, steps) else { return .otherResource }
-        guard steps.take(4 * (principals?.entries.count ?? 0)), let match = match(request.caller, hasBoundary: hasBoundary) else {
+        guard steps.take(4 * (principals?.entries.count ?? 0)),
+            let match = match(request.caller, hasBoundary: hasBoundary)
+        else {
             return .otherPrincipal
         }
-        for position in conditions.indices where !conditions[position].isMet(context, steps) { return .failedCondition(position) }
+        for position in conditions.indices where !conditions[position].isMet(context, steps) {
+            return .failedCondition(position)
+        }
         return .applies(match)
     }
 
@@ -53,7 +62,8 @@ final class Statement: Sendable {
 extension Statement: Hashable {
     /// Whether both statements are equivalent, ignoring their `Sid`s.
     static func == (left: Statement, right: Statement) -> Bool {
-        left.isAllow == right.isAllow && left.principals == right.principals && left.actions == right.actions && left.resources == right.resources
+        left.isAllow == right.isAllow && left.principals == right.principals && left.actions == right.actions
+            && left.resources == right.resources
             && left.conditions == right.conditions
     }
 

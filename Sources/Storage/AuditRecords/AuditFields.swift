@@ -9,7 +9,10 @@ package struct AuditFields: Equatable, Sendable {
     init(bytes: [UInt8]) { self.bytes = bytes }
     package init(capacity: Int = 0) { bytes = [UInt8](capacity: capacity) }
 
-    package init(_ kind: AuditKind, _ action: String, of service: String = "conclave", _ details: KeyValuePairs<String, String?> = [:]) {
+    package init(
+        _ kind: AuditKind, _ action: String, of service: String = "conclave",
+        _ details: KeyValuePairs<String, String?> = [:]
+    ) {
         bytes = []
         add(.service, service)
         add(.action, action)
@@ -56,11 +59,17 @@ package struct AuditFields: Equatable, Sendable {
     /// Returns the field's values without duplicates, which a retried call may have added.
     package func all(_ field: AuditField) -> [String] {
         var texts: [String] = []
-        read { for (other, text) in $0 where other == field && !texts.contains(where: text.equals) { texts.append(text.text) } }
+        read {
+            for (other, text) in $0 where other == field && !texts.contains(where: text.equals) {
+                texts.append(text.text)
+            }
+        }
         return texts
     }
 
-    private func read<Result>(_ body: (FieldReader) -> Result) -> Result { bytes.withUnsafeBytes { body(FieldReader(rest: $0)) } }
+    private func read<Result>(_ body: (FieldReader) -> Result) -> Result {
+        bytes.withUnsafeBytes { body(FieldReader(rest: $0)) }
+    }
 }
 
 /// Iterates over fields in place, without copying, since searches scan millions of them. Stops at bytes that are not a
@@ -102,14 +111,24 @@ extension UnsafeRawBufferPointer {
     package func part(from start: Int) -> Self { Self(rebasing: self[start...]) }
     // These are not generic, since another module would run a generic version unspecialised, several times for each
     // record of a file.
-    package func number(at offset: Int) -> UInt32 { UInt32(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self)) }
-    package func number(at offset: Int) -> UInt64 { UInt64(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self)) }
-    package func number(at offset: Int) -> Int64 { Int64(bigEndian: loadUnaligned(fromByteOffset: offset, as: Int64.self)) }
+    package func number(at offset: Int) -> UInt32 {
+        UInt32(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self))
+    }
+    package func number(at offset: Int) -> UInt64 {
+        UInt64(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+    }
+    package func number(at offset: Int) -> Int64 {
+        Int64(bigEndian: loadUnaligned(fromByteOffset: offset, as: Int64.self))
+    }
 
-    package func equals(_ text: String) -> Bool { count == text.utf8.count && text.utf8.span.bytes.withUnsafeBytes { equals(bytes: $0) } }
+    package func equals(_ text: String) -> Bool {
+        count == text.utf8.count && text.utf8.span.bytes.withUnsafeBytes { equals(bytes: $0) }
+    }
 
     package func equals(bytes other: Self) -> Bool {
-        guard count == other.count, let baseAddress, let start = other.baseAddress else { return isEmpty && other.isEmpty }
+        guard count == other.count, let baseAddress, let start = other.baseAddress else {
+            return isEmpty && other.isEmpty
+        }
         return memcmp(baseAddress, start, count) == 0
     }
 }

@@ -66,9 +66,10 @@ package struct AuditID: Hashable, Codable, Sendable, CustomStringConvertible {
     package let high: UInt64
     package let low: UInt64
 
-    package init(high: UInt64, low: UInt64) { 
-    self.high = high
-    self.low = low }
+    package init(high: UInt64, low: UInt64) {
+        self.high = high
+        self.low = low
+    }
 
     package init?(_ text: String) {
         let digits = text.filter { $0 != "-" }

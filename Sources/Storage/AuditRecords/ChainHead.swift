@@ -7,13 +7,16 @@ package struct ChainHead: Equatable, Codable, Sendable {
     package var count: UInt64
     package var link: AuditID
 
-    package init(count: UInt64, link: AuditID) { 
-    self.count = count
-    self.link = link }
+    package init(count: UInt64, link: AuditID) {
+        self.count = count
+        self.link = link
+    }
 }
 
 extension ChainHead {
-    package init(from reader: inout ByteReader) throws(DecodingFailure) { self.init(count: try reader.number(), link: try AuditID(from: &reader)) }
+    package init(from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(count: try reader.number(), link: try AuditID(from: &reader))
+    }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(count)

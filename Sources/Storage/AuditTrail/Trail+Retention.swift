@@ -25,7 +25,8 @@ extension Trail {
     /// - Parameter isConfirmed: Whether a clock reading can be trusted. A file's age counts from its compression, so
     ///   compression waits for a trusted time.
     package func pack(with packing: Packing, isConfirmed: (Int64) -> Bool = { _ in true }) throws {
-        for file in try directory.files(through: head.count).dropLast() where directory.packedByteCount(of: file) == nil {
+        for file in try directory.files(through: head.count).dropLast() where directory.packedByteCount(of: file) == nil
+        {
             let now = clock()
             guard isConfirmed(now) else { break }
             try directory.pack(file, with: packing, at: now)
@@ -42,12 +43,17 @@ extension Trail {
     /// - Parameter isConfirmed: Whether a clock reading can be trusted. If not, nothing is deleted.
     /// - Returns: The total size in bytes of the remaining compressed files.
     package func prune(
-        to retention: Retention, keepingFrom needed: UInt64, on eventLoop: any EventLoop, isConfirmed: (Int64) -> Bool = { _ in true }
+        to retention: Retention, keepingFrom needed: UInt64, on eventLoop: any EventLoop,
+        isConfirmed: (Int64) -> Bool = { _ in true }
     ) throws -> Int {
-        var files = try directory.files(through: head.count).dropLast().map { (file: $0, byteCount: directory.packedByteCount(of: $0)) }
+        var files = try directory.files(through: head.count).dropLast().map {
+            (file: $0, byteCount: directory.packedByteCount(of: $0))
+        }
         // Recount with authenticated sizes, so that padding a file cannot cause records to be deleted.
         if files.compactMap(\.byteCount).reduce(0, +) > retention.byteCount {
-            files = try files.map { ($0.file, $0.byteCount == nil ? nil : try directory.summary(of: $0.file)?.fileByteCount ?? 0) }
+            files = try files.map {
+                ($0.file, $0.byteCount == nil ? nil : try directory.summary(of: $0.file)?.fileByteCount ?? 0)
+            }
         }
         let total = files.reduce(0) { $0 + ($1.byteCount ?? 0) }
         let now = clock()
@@ -56,7 +62,9 @@ extension Trail {
         var filesToDelete = [TrailFile]()
         var remaining = total
         for (file, byteCount) in files {
-            guard let byteCount, file.last < needed, try remaining > retention.byteCount || directory.summary(of: file)?.packedAt ?? .max < oldest else {
+            guard let byteCount, file.last < needed,
+                try remaining > retention.byteCount || directory.summary(of: file)?.packedAt ?? .max < oldest
+            else {
                 break
             }
             filesToDelete.append(file)
@@ -68,7 +76,8 @@ extension Trail {
         }
         guard !isFailing else { return total }
         let act = AuditFields(
-            .act, Retention.action, [Retention.detail: "\(last)", "from": "\(first)", "reason": total > retention.byteCount ? "size" : "age"])
+            .act, Retention.action,
+            [Retention.detail: "\(last)", "from": "\(first)", "reason": total > retention.byteCount ? "size" : "age"])
         guard try append(AuditRecord(act.with(.ok), at: clock()), on: eventLoop).wait() else { return total }
         try deletionLock.withLock { _ in try filesToDelete.forEach(directory.remove) }
         return remaining

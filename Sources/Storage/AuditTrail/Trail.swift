@@ -70,13 +70,16 @@ package final class Trail: Sendable {
     /// - Parameter anchored: The number of the chain's records that the cluster has anchored.
     /// - Parameter clock: Returns milliseconds since 1970.
     package init(
-        path: String, key: HMACKey, anchored: UInt64 = 0, failureMode: FailureMode, recording: RecordingState = RecordingState(isForcedOn: true), logger: Logger,
+        path: String, key: HMACKey, anchored: UInt64 = 0, failureMode: FailureMode,
+        recording: RecordingState = RecordingState(isForcedOn: true), logger: Logger,
         clock: @escaping @Sendable () -> Int64
     ) throws {
         directory = TrailDirectory(path: path, key: key)
         let (head, damaged) = try directory.recover(anchored: anchored)
         if let damaged {
-            logger.error("a record of the audit trail is damaged; run 'conclave audit verify'", metadata: ["record": "\(damaged)"])
+            logger.error(
+                "a record of the audit trail is damaged; run 'conclave audit verify'",
+                metadata: ["record": "\(damaged)"])
         }
         self.failureMode = failureMode
         self.logger = logger
@@ -103,7 +106,9 @@ package final class Trail: Sendable {
     package var isUnused: Bool { !isInUse && recording.followedIndex == 0 }
     /// Whether so many calls were served without a record that the replicated state can hold no more pending records
     /// for writes.
-    package var hasExceededPendingLimit: Bool { failureMode == .keepServing && state.withLock { $0.missedCount - $0.reportedCount > Self.pendingRecordsMax } }
+    package var hasExceededPendingLimit: Bool {
+        failureMode == .keepServing && state.withLock { $0.missedCount - $0.reportedCount > Self.pendingRecordsMax }
+    }
     /// The number of records that could not be written since this process started.
     package var missedCount: Int { state.withLock { $0.missedCount } }
 
@@ -194,27 +199,32 @@ package final class Trail: Sendable {
             swap(&records, &state.records)
             swap(&state.inFlightWaiters, &state.waiters)
             state.stallTicks = 0
-            return state.failure != nil || state.missedCount > state.reportedCount ? state.missedCount - state.reportedCount : nil
+            return state.failure != nil || state.missedCount > state.reportedCount
+                ? state.missedCount - state.reportedCount : nil
         }
         let end = writer.head.count + UInt64(records.count)
         // Writing this record also tests whether the disk has recovered.
         if let gap {
             records.append(
-                AuditRecord(AuditFields(.act, "AuditGap", ["count": "\(gap)", "onFailure": failureMode.rawValue]).with(.failed), at: clock()))
+                AuditRecord(
+                    AuditFields(.act, "AuditGap", ["count": "\(gap)", "onFailure": failureMode.rawValue]).with(.failed),
+                    at: clock()))
         }
         do {
             try records.withEach { try writer.write($0) }
         } catch {
-            state.withLock { 
-            $0.head = writer.head
-            $0.stallTicks = nil
-            $0.missedCount = $0.missedCount + Int(end - writer.head.count) }
+            state.withLock {
+                $0.head = writer.head
+                $0.stallTicks = nil
+                $0.missedCount = $0.missedCount + Int(end - writer.head.count)
+            }
             return fail("\(error)")
         }
         let (completed, wasFailing) = state.withLock { state in
-            defer { 
-            state.inFlightWaiters = []
-            state.failure = nil }
+            defer {
+                state.inFlightWaiters = []
+                state.failure = nil
+            }
             hasFailure.store(false, ordering: .relaxed)
             state.head = writer.head
             state.stallTicks = nil
@@ -227,18 +237,20 @@ package final class Trail: Sendable {
 
     private func fail(_ reason: String) {
         guard failWaiters(reason) else { return }
-        let consequence = isStrict ? "this node refuses calls until it can" : "calls are answered without a record, and counted"
+        let consequence =
+            isStrict ? "this node refuses calls until it can" : "calls are answered without a record, and counted"
         logger.error("the audit trail cannot be written: \(consequence)", metadata: ["error": "\(reason)"])
     }
 
     /// Records the failure and completes all waiters with false. Returns whether the trail was not already failing.
     private func failWaiters(_ reason: String) -> Bool {
         let (waiters, isNewFailure) = state.withLock { state in
-            defer { 
-            state.records = QueuedRecords()
-            state.waiters = []
-            state.inFlightWaiters = []
-            state.failure = reason }
+            defer {
+                state.records = QueuedRecords()
+                state.waiters = []
+                state.inFlightWaiters = []
+                state.failure = reason
+            }
             hasFailure.store(true, ordering: .relaxed)
             state.missedCount += state.records.count
             return (state.inFlightWaiters + state.waiters, state.failure == nil)

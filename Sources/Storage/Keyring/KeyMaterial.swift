@@ -10,7 +10,9 @@ package final class KeyMaterial: Sendable {
     /// - Parameter wrapped: The output of ``Keyring/wrapKeyMaterial(_:reference:)``.
     package init(wrapped: [UInt8], reference: String, keyring: Keyring) throws(KeyringError) {
         cluster = keyring.clusterID
-        wrapping = WrappingKey(reference: reference, key: try keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference), cluster: cluster)
+        wrapping = WrappingKey(
+            reference: reference, key: try keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference),
+            cluster: cluster)
     }
 
     /// The key reference embedded in this key's ciphertexts.
@@ -23,7 +25,8 @@ package final class KeyMaterial: Sendable {
     ///
     /// - Parameter context: The names and values of the encryption context, in a canonical order.
     package func encrypt(_ plaintext: SecretBytes, context: [String]) -> [UInt8] {
-        let message = MessageWrap.seal(plaintext.bytes, under: wrapping, cluster: cluster, purpose: .kmsCiphertext) { data in
+        let message = MessageWrap.seal(plaintext.bytes, under: wrapping, cluster: cluster, purpose: .kmsCiphertext) {
+            data in
             for text in context { data.append(text) }
         }
         return message + Self.checksum(of: message)
@@ -45,5 +48,7 @@ package final class KeyMaterial: Sendable {
         return String(validating: message.dropFirst(3).prefix(Int(message[2])), as: UTF8.self)
     }
 
-    private static func checksum(of message: [UInt8]) -> ArraySlice<UInt8> { SHA256.hash(message.span.bytes).bytes.prefix(checksumByteCount) }
+    private static func checksum(of message: [UInt8]) -> ArraySlice<UInt8> {
+        SHA256.hash(message.span.bytes).bytes.prefix(checksumByteCount)
+    }
 }

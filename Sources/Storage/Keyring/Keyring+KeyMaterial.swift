@@ -5,12 +5,15 @@ extension Keyring {
     /// - Parameter reference: Identifies one generation of one key. Unwrapping requires the same reference.
     package func wrapKeyMaterial(_ material: SecretBytes, reference: String) throws(KeyringError) -> [UInt8] {
         let domain = current.domain.wrapping
-        return MessageWrap.seal(material.bytes, under: domain, cluster: clusterID, purpose: .keyEncryptionKey) { $0.append(reference) }
+        return MessageWrap.seal(material.bytes, under: domain, cluster: clusterID, purpose: .keyEncryptionKey) {
+            $0.append(reference)
+        }
     }
 
     /// - Throws: ``KeyringError/notAuthentic``; ``KeyringError/unknownKey(reference:)``.
     package func unwrapKeyMaterial(_ wrapped: RawSpan, reference: String) throws(KeyringError) -> SecretBytes {
         try MessageWrap.open(
-            wrapped, cluster: clusterID, purpose: .keyEncryptionKey, find: domainKey(named:), fields: { $0.append(reference) })
+            wrapped, cluster: clusterID, purpose: .keyEncryptionKey, find: domainKey(named:),
+            fields: { $0.append(reference) })
     }
 }

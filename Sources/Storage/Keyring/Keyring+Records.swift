@@ -27,20 +27,27 @@ extension Keyring {
     ) throws(KeyringError) -> [UInt8] {
         let domain = try domainKey(term: term)
         return [UInt8](unsafeUninitializedCapacity: Self.sealedByteCount(plaintext.byteCount)) { buffer, count in
-            sealRecord(plaintext, table: table, key: key, revision: revision, term: term, under: domain, into: UnsafeMutableRawBufferPointer(buffer))
+            sealRecord(
+                plaintext, table: table, key: key, revision: revision, term: term, under: domain,
+                into: UnsafeMutableRawBufferPointer(buffer))
             count = buffer.count
         }
     }
 
     /// Seals a row into `output`, which must have room for ``sealedByteCount(_:)`` bytes.
     package func sealRecord(
-        _ plaintext: RawSpan, table: String, key: RawSpan, revision: UInt64, term: UInt32, into output: UnsafeMutableRawBufferPointer
+        _ plaintext: RawSpan, table: String, key: RawSpan, revision: UInt64, term: UInt32,
+        into output: UnsafeMutableRawBufferPointer
     ) throws(KeyringError) {
-        sealRecord(plaintext, table: table, key: key, revision: revision, term: term, under: try domainKey(term: term), into: output)
+        sealRecord(
+            plaintext, table: table, key: key, revision: revision, term: term, under: try domainKey(term: term),
+            into: output)
     }
 
     /// Length of a sealed row, in bytes.
-    package static func sealedByteCount(_ plaintextByteCount: Int) -> Int { ciphertextOffset + plaintextByteCount + AESGCM.tagByteCount }
+    package static func sealedByteCount(_ plaintextByteCount: Int) -> Int {
+        ciphertextOffset + plaintextByteCount + AESGCM.tagByteCount
+    }
 
     private func sealRecord(
         _ plaintext: RawSpan, table: String, key: RawSpan, revision: UInt64, term: UInt32, under domain: DomainKey,
@@ -56,14 +63,17 @@ extension Keyring {
         output.storeBytes(of: revision.bigEndian, toByteOffset: Self.revisionOffset, as: UInt64.self)
         synthetic.withUnsafeBytes {
             UnsafeMutableRawBufferPointer(rebasing: output[Self.saltOffset..<Self.ciphertextOffset])
-                .copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[..<(MessageWrap.saltByteCount + AESGCM.nonceByteCount)]))
+                .copyMemory(
+                    from: UnsafeRawBufferPointer(rebasing: $0[..<(MessageWrap.saltByteCount + AESGCM.nonceByteCount)]))
         }
         let salt = RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: output[Self.saltOffset..<Self.nonceOffset]))
-        let nonce = RawSpan(_unsafeBytes: UnsafeRawBufferPointer(rebasing: output[Self.nonceOffset..<Self.ciphertextOffset]))
+        let nonce = RawSpan(
+            _unsafeBytes: UnsafeRawBufferPointer(rebasing: output[Self.nonceOffset..<Self.ciphertextOffset]))
         domain.wrapping.withMessageKey(.record, salt: salt) {
             AESGCM.seal(
                 plaintext, key: $0, nonce: nonce, aad: aad.span.bytes.extracting(first: aadByteCount),
-                into: UnsafeMutableRawBufferPointer(rebasing: output[Self.ciphertextOffset..<Self.sealedByteCount(plaintext.byteCount)]))
+                into: UnsafeMutableRawBufferPointer(
+                    rebasing: output[Self.ciphertextOffset..<Self.sealedByteCount(plaintext.byteCount)]))
         }
     }
 
@@ -77,7 +87,9 @@ extension Keyring {
     }
 
     /// Opens a row, replacing the contents of `plaintext`.
-    package func openRecord(_ sealed: RawSpan, table: String, key: RawSpan, into plaintext: inout [UInt8]) throws(KeyringError) {
+    package func openRecord(_ sealed: RawSpan, table: String, key: RawSpan, into plaintext: inout [UInt8])
+        throws(KeyringError)
+    {
         plaintext.removeAll(keepingCapacity: true)
         plaintext.append(contentsOf: repeatElement(0, count: Self.plaintextByteCount(ofRecord: sealed)))
         try plaintext.withUnsafeMutableBufferPointer { space throws(KeyringError) in
@@ -86,23 +98,29 @@ extension Keyring {
     }
 
     /// Opens a row for the duration of `body`. Rows of up to 1 KiB use stack memory.
-    package func withOpenRecord(_ sealed: RawSpan, table: String, key: RawSpan, _ body: (RawSpan) throws -> Void) throws {
+    package func withOpenRecord(_ sealed: RawSpan, table: String, key: RawSpan, _ body: (RawSpan) throws -> Void) throws
+    {
         try withUnsafeTemporaryAllocation(byteCount: Self.plaintextByteCount(ofRecord: sealed), alignment: 1) { space in
             try openRecord(sealed, table: table, key: key, to: space)
             try body(UnsafeRawBufferPointer(space).bytes)
         }
     }
 
-    private static func plaintextByteCount(ofRecord sealed: RawSpan) -> Int { max(0, sealed.byteCount - sealedByteCount(0)) }
+    private static func plaintextByteCount(ofRecord sealed: RawSpan) -> Int {
+        max(0, sealed.byteCount - sealedByteCount(0))
+    }
 
-    private func openRecord(_ sealed: RawSpan, table: String, key: RawSpan, to plaintext: UnsafeMutableRawBufferPointer) throws(KeyringError) {
+    private func openRecord(_ sealed: RawSpan, table: String, key: RawSpan, to plaintext: UnsafeMutableRawBufferPointer)
+        throws(KeyringError)
+    {
         guard let term = Self.term(ofRecord: sealed), let revision = recordRevision(sealed) else { throw .notAuthentic }
         let domain = try domainKey(term: term)
         let aad = recordAssociatedData(domain, table: table, key: key, revision: revision)
         let ciphertext = sealed.extracting(Self.ciphertextOffset..<sealed.byteCount)
         let nonce = sealed.extracting(Self.nonceOffset..<Self.ciphertextOffset)
         do throws(CryptoError) {
-            try domain.wrapping.withMessageKey(.record, salt: sealed.extracting(Self.saltOffset..<Self.nonceOffset)) { key throws(CryptoError) in
+            try domain.wrapping.withMessageKey(.record, salt: sealed.extracting(Self.saltOffset..<Self.nonceOffset)) {
+                key throws(CryptoError) in
                 try AESGCM.open(ciphertext, key: key, nonce: nonce, aad: aad.span.bytes, to: plaintext)
             }
         } catch {
@@ -113,7 +131,9 @@ extension Keyring {
     /// The term that a row claims to be sealed under, or `nil` if the input is too short.
     package static func term(ofRecord sealed: RawSpan) -> UInt32? {
         guard sealed.byteCount >= sealedByteCount(0) else { return nil }
-        return sealed.withUnsafeBytes { UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: termOffset, as: UInt32.self)) }
+        return sealed.withUnsafeBytes {
+            UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: termOffset, as: UInt32.self))
+        }
     }
 
     /// The revision that a sealed row claims; it is authenticated when the row is opened. `nil` if the input is not a
@@ -125,7 +145,8 @@ extension Keyring {
         }
     }
 
-    private func recordAssociatedData(_ domain: DomainKey, table: String, key: RawSpan, revision: UInt64) -> ShortBytes {
+    private func recordAssociatedData(_ domain: DomainKey, table: String, key: RawSpan, revision: UInt64) -> ShortBytes
+    {
         ShortBytes {
             $0.write(raw: domain.recordAADPrefix)
             $0.write(table, length: .uint32)
@@ -144,7 +165,8 @@ extension Keyring {
     /// Opens an entry sealed by ``sealLogEntry(_:)``, replacing the contents of `plaintext`.
     ///
     /// - Returns: The term that the entry was sealed under.
-    /// - Throws: ``KeyringError/notAuthentic`` for an entry of another cluster or an altered one; ``KeyringError/unknownKey(reference:)``.
+    /// - Throws: ``KeyringError/notAuthentic`` for an entry of another cluster or an altered one;
+    ///   ``KeyringError/unknownKey(reference:)``.
     @discardableResult
     package func openLogEntry(_ sealed: RawSpan, into plaintext: inout [UInt8]) throws(KeyringError) -> UInt32 {
         var term: UInt32 = 0

@@ -26,7 +26,10 @@ extension Keyring {
         let keys = keys
         let root = keys.root
         var bytes: [UInt8] = []
-        bytes.write(field: MessageWrap.seal(root.bytes, under: current.domain.wrapping, cluster: clusterID, purpose: .newKeys) { _ in })
+        bytes.write(
+            field: MessageWrap.seal(root.bytes, under: current.domain.wrapping, cluster: clusterID, purpose: .newKeys) {
+                _ in
+            })
         bytes.write(keys.file.rootKeyID)
         bytes.write(keys.file.keys)
         return bytes
@@ -43,10 +46,16 @@ extension Keyring {
         guard let (wrappedRoot, id, wrapped) = parts else { throw .notAuthentic }
         try change(at: path) { file, root throws(KeyringError) in
             guard term > terms.upperBound else { return }
-            root = try MessageWrap.open(wrappedRoot.span.bytes, cluster: clusterID, purpose: .newKeys, find: domainKey(named:)) { _ in }
-            let inUse = file.keys.filter { KeyFamily.term(of: $0.reference) == currentTerm && KeyFamily.domain.term(of: $0.reference) == nil }
+            root = try MessageWrap.open(
+                wrappedRoot.span.bytes, cluster: clusterID, purpose: .newKeys, find: domainKey(named:)
+            ) { _ in }
+            let inUse = file.keys.filter {
+                KeyFamily.term(of: $0.reference) == currentTerm && KeyFamily.domain.term(of: $0.reference) == nil
+            }
             file = file.replacing(root: root, rootKeyID: id, keys: wrapped)
-            guard inUse.allSatisfy(wrapped.contains), try KeySet(file, root: root).terms.upperBound == term else { throw .notAuthentic }
+            guard inUse.allSatisfy(wrapped.contains), try KeySet(file, root: root).terms.upperBound == term else {
+                throw .notAuthentic
+            }
         }
     }
 

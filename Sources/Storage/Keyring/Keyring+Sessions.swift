@@ -15,7 +15,9 @@ extension Keyring {
     /// Derives the key as a fingerprint with an empty account, so that it cannot equal the fingerprint of any secret
     /// value.
     package func sessionKey(seed: [UInt8]) -> SecretBytes {
-        let derived = fingerprint(SecretBytes(copying: seed.span.bytes), account: "", name: "", versionID: "conclave/session-token/1", kind: .binary)
+        let derived = fingerprint(
+            SecretBytes(copying: seed.span.bytes), account: "", name: "", versionID: "conclave/session-token/1",
+            kind: .binary)
         return SecretBytes(copying: derived.bytes.span.bytes)
     }
 }

@@ -41,7 +41,8 @@ package final class Keyring: Sendable {
         let rootKeyID = Self.randomIdentifier()
         var file = KeyringFile(clusterID: clusterID, sealKind: "", rootKeyID: rootKeyID, sealedRootKey: [], keys: [])
         file.seal(root, underFirst: seal)
-        file.keys = newKeys(clusterID: clusterID, root: WrappingKey(reference: "root/" + rootKeyID, key: root, cluster: clusterID))
+        file.keys = newKeys(
+            clusterID: clusterID, root: WrappingKey(reference: "root/" + rootKeyID, key: root, cluster: clusterID))
         try PrivateFile.write(file.encode().span.bytes, to: path)
         return try Keyring(file, root: root)
     }
@@ -61,9 +62,12 @@ package final class Keyring: Sendable {
     /// A keyring of random keys that exists in memory only.
     package static func forTesting(clusterID: String = "0123456789abcdef0123456789abcdef") -> Keyring {
         let root = SecretBytes.random(count: AESGCM.keyByteCount)
-        let keys = newKeys(clusterID: clusterID, root: WrappingKey(reference: "root/test", key: root, cluster: clusterID))
+        let keys = newKeys(
+            clusterID: clusterID, root: WrappingKey(reference: "root/test", key: root, cluster: clusterID))
         let file = KeyringFile(clusterID: clusterID, sealKind: "none", rootKeyID: "test", sealedRootKey: [], keys: keys)
-        guard let keyring = try? Keyring(file, root: root) else { preconditionFailure("keys wrapped a line above open with the same root") }
+        guard let keyring = try? Keyring(file, root: root) else {
+            preconditionFailure("keys wrapped a line above open with the same root")
+        }
         return keyring
     }
 
@@ -90,7 +94,9 @@ package final class Keyring: Sendable {
         KeySet.make(term: 1, fingerprintKey: .random(count: AESGCM.keyByteCount), under: root, cluster: clusterID)
     }
 
-    convenience init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) { self.init(try KeySet(file, root: root)) }
+    convenience init(_ file: KeyringFile, root: SecretBytes) throws(KeyringError) {
+        self.init(try KeySet(file, root: root))
+    }
 
     private init(_ keys: KeySet) {
         clusterID = keys.file.clusterID
@@ -109,7 +115,9 @@ package final class Keyring: Sendable {
 
     /// Changes keys or seals, one change at a time. The new keys take effect only after they unwrap successfully and
     /// are on disk.
-    func change(at path: String, _ body: (_ file: inout KeyringFile, _ root: inout SecretBytes) throws(KeyringError) -> Void) throws(KeyringError) {
+    func change(
+        at path: String, _ body: (_ file: inout KeyringFile, _ root: inout SecretBytes) throws(KeyringError) -> Void
+    ) throws(KeyringError) {
         try changeLock.withLock { _ throws(KeyringError) in
             var file = self.file
             var root = self.root
@@ -144,13 +152,17 @@ package final class Keyring: Sendable {
     }
 
     func generation(_ term: UInt32) throws(KeyringError) -> KeySet.Generation {
-        guard let found = keys.generations.first(where: { $0.term == term }) else { throw .unknownKey(reference: KeyFamily.domain.reference(term)) }
+        guard let found = keys.generations.first(where: { $0.term == term }) else {
+            throw .unknownKey(reference: KeyFamily.domain.reference(term))
+        }
         return found
     }
 
     func domainKey(term: UInt32) throws(KeyringError) -> DomainKey { try generation(term).domain }
 
-    func domainKey(named reference: String) -> WrappingKey? { keys.generation(withDomainKey: reference)?.domain.wrapping }
+    func domainKey(named reference: String) -> WrappingKey? {
+        keys.generation(withDomainKey: reference)?.domain.wrapping
+    }
 
     func wrappingKey(_ reference: String) -> WrappingKey? { keys.keyEncryptionKeys[reference] }
 }

@@ -43,9 +43,12 @@ package enum MessageWrap {
 
     /// Encrypts `plaintext` with a fresh salt and nonce. `fields` appends the message's context to the associated data.
     static func seal(
-        _ plaintext: RawSpan, under key: WrappingKey, cluster: String, purpose: Purpose, fields: (inout AssociatedData) -> Void
+        _ plaintext: RawSpan, under key: WrappingKey, cluster: String, purpose: Purpose,
+        fields: (inout AssociatedData) -> Void
     ) -> [UInt8] {
-        seal(plaintext, under: key, random: SecureRandom.bytes(randomByteCount), cluster: cluster, purpose: purpose, fields: fields)
+        seal(
+            plaintext, under: key, random: SecureRandom.bytes(randomByteCount), cluster: cluster, purpose: purpose,
+            fields: fields)
     }
 
     /// Re-encrypts a blob under another key, producing the same bytes on every node. Salt and nonce are a keyed hash of
@@ -56,12 +59,15 @@ package enum MessageWrap {
         fields: (inout AssociatedData) -> Void
     ) throws(KeyringError) -> [UInt8] {
         let plaintext = try open(blob, cluster: cluster, purpose: purpose, find: find, fields: fields)
-        let random = key.withMessageKey(.rewrapSalt, salt: blob) { $0.withUnsafeBytes { [UInt8]($0.prefix(randomByteCount)) } }
+        let random = key.withMessageKey(.rewrapSalt, salt: blob) {
+            $0.withUnsafeBytes { [UInt8]($0.prefix(randomByteCount)) }
+        }
         return seal(plaintext.bytes, under: key, random: random, cluster: cluster, purpose: purpose, fields: fields)
     }
 
     private static func seal(
-        _ plaintext: RawSpan, under key: WrappingKey, random: [UInt8], cluster: String, purpose: Purpose, fields: (inout AssociatedData) -> Void
+        _ plaintext: RawSpan, under key: WrappingKey, random: [UInt8], cluster: String, purpose: Purpose,
+        fields: (inout AssociatedData) -> Void
     ) -> [UInt8] {
         let aad = associatedData(cluster, purpose, key, fields)
         let referenceByteCount = key.reference.utf8.count
@@ -84,9 +90,12 @@ package enum MessageWrap {
     ///
     /// - Throws: ``KeyringError/notAuthentic`` for any mismatch; ``KeyringError/unknownKey(reference:)``.
     static func open(
-        _ blob: RawSpan, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?, fields: (inout AssociatedData) -> Void
+        _ blob: RawSpan, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?,
+        fields: (inout AssociatedData) -> Void
     ) throws(KeyringError) -> SecretBytes {
-        try open(blob, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) }, with: AESGCM.open)
+        try open(
+            blob, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) },
+            with: AESGCM.open)
     }
 
     /// Decrypts a wrapped key into a buffer of exactly its length. The caller must then call `AESGCM.wipeCachedKey`.
@@ -96,7 +105,10 @@ package enum MessageWrap {
         _ blob: RawSpan, expecting reference: String, cluster: String, purpose: Purpose, find: (String) -> WrappingKey?,
         fields: (inout AssociatedData) -> Void, to destination: UnsafeMutableRawBufferPointer
     ) throws(KeyringError) {
-        try open(blob, expecting: reference, purpose: purpose, find: find, associatedData: { associatedData(cluster, purpose, $0, fields) }) {
+        try open(
+            blob, expecting: reference, purpose: purpose, find: find,
+            associatedData: { associatedData(cluster, purpose, $0, fields) }
+        ) {
             sealed, key, nonce, aad throws(CryptoError) in
             guard sealed.byteCount == destination.count + AESGCM.tagByteCount else { throw .authenticationFailed }
             try AESGCM.open(sealed, key: key, nonce: nonce, aad: aad, to: destination)
@@ -112,8 +124,12 @@ package enum MessageWrap {
     }
 
     /// Decrypts a log entry into ordinary memory, since any secrets in the entry are themselves ciphertext.
-    static func openLogEntry(_ blob: RawSpan, into plaintext: inout [UInt8], find: (String) -> WrappingKey?) throws(KeyringError) {
-        try open(blob, purpose: .logEntry, find: find, associatedData: { associatedData($0.cluster, .logEntry, $0) { _ in } }) {
+    static func openLogEntry(_ blob: RawSpan, into plaintext: inout [UInt8], find: (String) -> WrappingKey?)
+        throws(KeyringError)
+    {
+        try open(
+            blob, purpose: .logEntry, find: find, associatedData: { associatedData($0.cluster, .logEntry, $0) { _ in } }
+        ) {
             sealed, key, nonce, aad throws(CryptoError) in
             try AESGCM.open(sealed, key: key, nonce: nonce, aad: aad, into: &plaintext)
         }
@@ -137,7 +153,8 @@ package enum MessageWrap {
     private static func open<Plaintext>(
         _ blob: RawSpan, expecting known: String = "", purpose: Purpose, find: (String) -> WrappingKey?,
         associatedData: (WrappingKey) -> AssociatedData,
-        with decrypt: (_ sealed: RawSpan, _ key: RawSpan, _ nonce: RawSpan, _ aad: RawSpan) throws(CryptoError) -> Plaintext
+        with decrypt: (_ sealed: RawSpan, _ key: RawSpan, _ nonce: RawSpan, _ aad: RawSpan) throws(CryptoError) ->
+            Plaintext
     ) throws(KeyringError) -> Plaintext {
         guard let (reference, end) = header(of: blob, expecting: known) else { throw .notAuthentic }
         guard let key = find(reference) else { throw .unknownKey(reference: reference) }
@@ -147,7 +164,9 @@ package enum MessageWrap {
         let nonce = blob.extracting((end + saltByteCount)..<nonceEnd)
         do throws(CryptoError) {
             return try key.withMessageKey(purpose, salt: salt) { key throws(CryptoError) in
-                try aad.withBytes { aad throws(CryptoError) in try decrypt(blob.extracting(nonceEnd..<blob.byteCount), key, nonce, aad) }
+                try aad.withBytes { aad throws(CryptoError) in
+                    try decrypt(blob.extracting(nonceEnd..<blob.byteCount), key, nonce, aad)
+                }
             }
         } catch {
             throw .notAuthentic

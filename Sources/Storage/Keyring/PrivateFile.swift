@@ -22,9 +22,11 @@ package enum PrivateFile {
         guard fstat(descriptor, &status) == 0 else { throw failure("cannot inspect", path) }
         guard status.st_mode & S_IFMT == S_IFREG else { throw .file("'\(path)' is not a regular file") }
         switch FileAccess(status).violation(for: .current) {
-        case .ownedByOtherUser: throw .file("'\(path)' belongs to another user; make the user who runs conclave its owner")
+        case .ownedByOtherUser:
+            throw .file("'\(path)' belongs to another user; make the user who runs conclave its owner")
         case .worldAccessible: throw .file("'\(path)' is open to every user of this machine; run: chmod 600 '\(path)'")
-        case .accessibleToOtherGroup: throw .file("'\(path)' is open to a group that conclave does not run in; run: chmod 600 '\(path)'")
+        case .accessibleToOtherGroup:
+            throw .file("'\(path)' is open to a group that conclave does not run in; run: chmod 600 '\(path)'")
         case nil: break
         }
         guard status.st_size <= byteCountMax else { throw .file("'\(path)' is too large to be a key file") }
@@ -37,7 +39,9 @@ package enum PrivateFile {
     /// Reads ASCII text, such as a PEM key or a token, in any encoding that an editor may have saved it in.
     ///
     /// - Throws: As ``read(_:)``.
-    package static func readText(_ path: String) throws(KeyringError) -> SecretBytes { TextEncoding.ascii(try read(path)) }
+    package static func readText(_ path: String) throws(KeyringError) -> SecretBytes {
+        TextEncoding.ascii(try read(path))
+    }
 
     /// Atomically writes a file with mode 0600, using ``DurableFile``.
     ///

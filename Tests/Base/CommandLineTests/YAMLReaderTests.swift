@@ -11,7 +11,9 @@ struct YAMLReaderTests {
     }
 
     @Test(arguments: ["", "\n", "# a comment\n"])
-    func `a file without a document is nil`(text: String) throws { #expect(try YAMLReader.read(text, path: "f") == nil) }
+    func `a file without a document is nil`(text: String) throws {
+        #expect(try YAMLReader.read(text, path: "f") == nil)
+    }
 
     @Test func `scalars are read as strings, in file order`() throws {
         let root = try read("---\nmode: 0600\non: no\nescaped: \"a\\0\\u00fc\"\nblock: |\n  x\n...\n")
@@ -20,7 +22,10 @@ struct YAMLReaderTests {
     }
 
     @Test func `only plain scalars are null`() throws {
-        #expect(try read("-\n- ~\n- null\n- 'null'\n- ''\n- []").items?.map(\.isNull) == [true, true, true, false, false, false])
+        #expect(
+            try read("-\n- ~\n- null\n- 'null'\n- ''\n- []").items?.map(\.isNull) == [
+                true, true, true, false, false, false,
+            ])
     }
 
     @Test func `an alias has the value of the latest anchor`() throws {
@@ -31,7 +36,9 @@ struct YAMLReaderTests {
         ("a: 1\n'a': 2", "line 2: 'a' appears twice"), ("a: &x [*x]", "line 1: found undefined alias"),
         ("a: 1\n---\nb: 2", "line 2: a second document"), ("a: 1\nb: \u{1}", "line 2: control characters"),
     ])
-    func `an error names its line`(text: String, expected: String) { #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)")) }
+    func `an error names its line`(text: String, expected: String) {
+        #expect(refusal(text).hasPrefix("'f' is not valid YAML: \(expected)"))
+    }
 
     @Test func `deep nesting is refused, also through aliases`() throws {
         let depth = YAMLReader.depthMax

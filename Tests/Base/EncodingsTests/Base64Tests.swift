@@ -5,12 +5,15 @@ import Testing
 struct Base64Tests {
     /// RFC 4648, section 10.
     static let vectors = [
-        ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy"),
+        ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
+        ("foobar", "Zm9vYmFy"),
     ]
 
     private func decodedURL(_ text: String, count: Int) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: count)
-        let isValid = bytes.withUnsafeMutableBytes { bytes in Array(text.utf8).withUnsafeBytes { Base64URL.decode($0, into: bytes) } }
+        let isValid = bytes.withUnsafeMutableBytes { bytes in
+            Array(text.utf8).withUnsafeBytes { Base64URL.decode($0, into: bytes) }
+        }
         return isValid ? bytes : nil
     }
 
@@ -40,5 +43,7 @@ struct Base64Tests {
     }
 
     @Test(arguments: ["Zg", "Zg=", "Z===", "====", "Zg=A", "Zm9-", "Zm 9"])
-    func `ignoring spare bits still rejects other malformed input`(text: String) { #expect(Base64.decodeIgnoringSpareBits(text) == nil) }
+    func `ignoring spare bits still rejects other malformed input`(text: String) {
+        #expect(Base64.decodeIgnoringSpareBits(text) == nil)
+    }
 }

@@ -6,7 +6,8 @@ struct CivilDateTests {
 
     @Test(
         arguments: [
-            ([1, 1, 1], -719_162), ([1900, 2, 28], -25_509), ([1900, 3, 1], -25_508), ([1969, 12, 31], -1), ([1970, 1, 1], 0),
+            ([1, 1, 1], -719_162), ([1900, 2, 28], -25_509), ([1900, 3, 1], -25_508), ([1969, 12, 31], -1),
+            ([1970, 1, 1], 0),
             ([2000, 2, 29], 11_016), ([2024, 2, 29], 19_782), ([2100, 3, 1], 47_541), ([9999, 12, 31], 2_932_896),
         ] as [([Int], Int64)])
     func `boundary dates convert to and from day numbers`(date: [Int], days: Int64) {
@@ -15,9 +16,12 @@ struct CivilDateTests {
     }
 
     @Test(arguments: [
-        [1900, 2, 29], [2023, 2, 29], [2100, 2, 29], [2024, 2, 30], [2024, 4, 31], [2024, 1, 32], [2024, 1, 0], [2024, 0, 1], [2024, 13, 1],
+        [1900, 2, 29], [2023, 2, 29], [2100, 2, 29], [2024, 2, 30], [2024, 4, 31], [2024, 1, 32], [2024, 1, 0],
+        [2024, 0, 1], [2024, 13, 1],
     ])
-    func `a day that does not exist is refused`(date: [Int]) { #expect(CivilDate(year: date[0], month: date[1], day: date[2]) == nil) }
+    func `a day that does not exist is refused`(date: [Int]) {
+        #expect(CivilDate(year: date[0], month: date[1], day: date[2]) == nil)
+    }
 
     @Test func `every day of four centuries round-trips`() {
         let wrong = (Int64(-25_567)..<120_530).first { days in

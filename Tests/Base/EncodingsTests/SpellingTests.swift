@@ -3,7 +3,10 @@ import Testing
 
 @Suite("Typo suggestions")
 struct SpellingTests {
-    @Test(arguments: [("", "abc", 3), ("secret", "SECRET", 0), ("secrte", "secret", 1), ("scret", "secret", 1), ("kitten", "sitting", 3)])
+    @Test(arguments: [
+        ("", "abc", 3), ("secret", "SECRET", 0), ("secrte", "secret", 1), ("scret", "secret", 1),
+        ("kitten", "sitting", 3),
+    ])
     func distance(one: String, other: String, edits: Int) {
         #expect(Spelling.distance(one, other) == edits)
         #expect(Spelling.distance(other, one) == edits)

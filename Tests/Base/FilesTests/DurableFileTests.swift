@@ -12,10 +12,13 @@ struct DurableFileTests {
         let file: String?
     }
 
-    private let directory = FileManager.default.temporaryDirectory.appending(component: "files-\(UUID().uuidString)").path
+    private let directory = FileManager.default.temporaryDirectory.appending(component: "files-\(UUID().uuidString)")
+        .path
     private var path: String { directory + "/region" }
 
-    private func content(_ path: String) -> String? { FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) } }
+    private func content(_ path: String) -> String? {
+        FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) }
+    }
 
     @Test("the content is synced before the rename, and the directory before publish returns")
     func order() throws {
@@ -25,12 +28,16 @@ struct DurableFileTests {
 
         var states: [FileState] = []
         var draftPath = ""
-        func observe(_ call: String) { states.append(FileState(call: call, draft: content(draftPath), file: content(path))) }
+        func observe(_ call: String) {
+            states.append(FileState(call: call, draft: content(draftPath), file: content(path)))
+        }
         let calls = DurableFile.SystemCalls(
             synchronize: { descriptor in
                 let opened = "/proc/self/fd/\(descriptor)"
                 let target = try? FileManager.default.destinationOfSymbolicLink(atPath: opened)
-                observe("synchronize \([opened, target].contains(draftPath) ? "the draft" : URL(filePath: target ?? "?").lastPathComponent)")
+                observe(
+                    "synchronize \([opened, target].contains(draftPath) ? "the draft" : URL(filePath: target ?? "?").lastPathComponent)"
+                )
                 return fsync(descriptor)
             },
             rename: {
@@ -46,7 +53,9 @@ struct DurableFileTests {
             states == [
                 FileState(call: "synchronize the draft", draft: "us-east-1\n", file: "old"),
                 FileState(call: "rename", draft: "us-east-1\n", file: "old"),
-                FileState(call: "synchronize \(URL(filePath: directory).lastPathComponent)", draft: "us-east-1\n", file: "us-east-1\n"),
+                FileState(
+                    call: "synchronize \(URL(filePath: directory).lastPathComponent)", draft: "us-east-1\n",
+                    file: "us-east-1\n"),
             ])
     }
 
@@ -82,7 +91,9 @@ struct DurableFileTests {
         #expect(throws: FileFailure(operation: .synchronize, path: directory, errno: EIO)) {
             _ = try DurableFile(path: path, mode: 0o600, calls: calls).publishIfNew()
         }
-        #expect(names.count == 2 && names[0].count == 1 && names[0][0].hasPrefix("region.partial-") && names[1] == ["region"])
+        #expect(
+            names.count == 2 && names[0].count == 1 && names[0][0].hasPrefix("region.partial-")
+                && names[1] == ["region"])
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == [])
     }
 
@@ -108,7 +119,8 @@ struct DurableFileTests {
         let new = ".partial-0000000000000002"
         for (name, age) in [(".partial", 2.0), (old, 2), (new, 0), (".partial-20261220", 2)] {
             #expect(FileManager.default.createFile(atPath: path + name, contents: Data()))
-            try FileManager.default.setAttributes([.modificationDate: Date(timeIntervalSinceNow: -age * 86_400)], ofItemAtPath: path + name)
+            try FileManager.default.setAttributes(
+                [.modificationDate: Date(timeIntervalSinceNow: -age * 86_400)], ofItemAtPath: path + name)
         }
         try DurableFile.write("new".utf8.span.bytes, to: path)
         #expect(content(path) == "new")
@@ -116,14 +128,19 @@ struct DurableFileTests {
         try DurableFile.rename(path, to: directory + "/moved")
         try DurableFile.remove(directory + "/moved")
         try DurableFile.remove(directory + "/moved")
-        #expect(try Set(FileManager.default.contentsOfDirectory(atPath: directory)) == ["region" + new, "region.partial-20261220"])
+        #expect(
+            try Set(FileManager.default.contentsOfDirectory(atPath: directory)) == [
+                "region" + new, "region.partial-20261220",
+            ])
     }
 
     @Test(
         "only drafts of the same file are recognized, and none if the path has no file name",
         arguments: [
-            ("region.partial", "/data/region", true), ("region.partial-00000000000009af", "region", true), ("region.partial", "/data/other", false),
-            ("region", "/data/region", false), ("bin", "/", false), ("bin", "//", false), ("bin", "", false), (".partial", "/", false),
+            ("region.partial", "/data/region", true), ("region.partial-00000000000009af", "region", true),
+            ("region.partial", "/data/other", false),
+            ("region", "/data/region", false), ("bin", "/", false), ("bin", "//", false), ("bin", "", false),
+            (".partial", "/", false),
         ])
     func drafts(name: String, path: String, isDraft: Bool) {
         #expect(DurableFile.isTemporaryFile(name, ofFileAt: path) == isDraft)

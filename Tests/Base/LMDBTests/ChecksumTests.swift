@@ -7,20 +7,27 @@ import Testing
 
 @Suite("Tables with checksums", .timeLimit(.minutes(3)))
 struct ChecksumTests {
-    private static let requests = [Environment.TableRequest(name: "mirrored", isMirrored: true), .init(name: "plain", isMirrored: false)]
+    private static let requests = [
+        Environment.TableRequest(name: "mirrored", isMirrored: true), .init(name: "plain", isMirrored: false),
+    ]
 
-    private func verdict(_ environment: Environment) throws -> FileReader.Verdict { try environment.readFile { reader, _ in try reader.verify() } }
+    private func verdict(_ environment: Environment) throws -> FileReader.Verdict {
+        try environment.readFile { reader, _ in try reader.verify() }
+    }
 
     private func change(_ tables: [RawTable], in txn: inout WriteTransaction, _ random: inout SplitMix) throws {
         for _ in 0..<Int.random(in: 1...60, using: &random) {
             let table = tables[Int.random(in: 0..<2, using: &random)]
             let number = UInt64.random(in: 0..<600, using: &random)
             let key = number.key + [UInt8](repeating: 7, count: Int(number % 7) * 80)
-            let value = [UInt8](repeating: .random(in: 0...255, using: &random), count: [0, 9, 300, 2_100, 9_000].randomElement(using: &random) ?? 0)
+            let value = [UInt8](
+                repeating: .random(in: 0...255, using: &random),
+                count: [0, 9, 300, 2_100, 9_000].randomElement(using: &random) ?? 0)
             switch Int.random(in: 0..<1_000, using: &random) {
             case 0: try table.deleteAll(in: &txn)
             case 1..<400: try table.delete(key.span.bytes, in: &txn)
-            case 400..<500: try table.put(key.span.bytes, byteCount: value.count, in: &txn) { $0.copyBytes(from: value) }
+            case 400..<500:
+                try table.put(key.span.bytes, byteCount: value.count, in: &txn) { $0.copyBytes(from: value) }
             default: try table.put(key, value, in: &txn)
             }
         }
@@ -64,7 +71,9 @@ struct ChecksumTests {
             try flip(key + value, in: environment, at: 7)
             let corrupted = LMDBError(.corrupted, during: "")
             #expect(throws: corrupted) { try environment.read { txn in try table.get(key, in: txn) } }
-            #expect(throws: corrupted) { try environment.read { txn in try table.get(Array("policy-9".utf8), in: txn) } }
+            #expect(throws: corrupted) {
+                try environment.read { txn in try table.get(Array("policy-9".utf8), in: txn) }
+            }
             #expect(throws: corrupted) { try environment.read { txn in try table.entries(prefix: key, in: txn) } }
             #expect(throws: FileDamage.self) { try verdict(environment) }
             let count = reports.value.load(ordering: .relaxed)
@@ -158,7 +167,10 @@ struct ChecksumTests {
             try reader.value()
             try flip(Array("the first value".utf8), in: environment)
             #expect(throws: FileDamage.self) { try Compaction.run(environment) }
-            #expect(try FileManager.default.contentsOfDirectory(atPath: environment.path).sorted() == ["data.mdb", "lock.mdb"])
+            #expect(
+                try FileManager.default.contentsOfDirectory(atPath: environment.path).sorted() == [
+                    "data.mdb", "lock.mdb",
+                ])
         }
     }
 }

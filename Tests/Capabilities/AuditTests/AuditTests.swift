@@ -39,13 +39,15 @@ struct AuditTests {
         waiting.withEach { _ = RecordFrame.write($0[0], after: .empty, key, to: &frame) }
         expect(frame, encoded + "cbf913bd23a5d94e31f18538631f1fec 0a")
 
-        let command = AnchorTrail(of: node, from: head(1), to: head(2), loss: 7...8, cleared: [PendingAuditRecords.Key(node: node, index: 9)])
+        let command = AnchorTrail(
+            of: node, from: head(1), to: head(2), loss: 7...8, cleared: [PendingAuditRecords.Key(node: node, index: 9)])
         func numbers(_ digits: String) -> String { digits.map { "000000000000000\($0)" }.joined() }
         var written: [UInt8] = []
         command.write(to: &written)
         expect(Array(written.dropFirst()), "\(numbers("4156256")) 01 \(numbers("78")) 01 \(numbers("49"))")
 
-        var plain = Mutation(account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .anchorTrail(command))
+        var plain = Mutation(
+            account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .anchorTrail(command))
         var mutation = plain
         mutation.origin = Origin(node: node, recordCount: 5, call: record)
         expect(mutation.encode().dropLast(plain.encode().count), "06 \(numbers("45")) 01" + encoded)
@@ -61,16 +63,23 @@ struct AuditTests {
         _ = try state.create("old")
         _ = try state.apply(.deleteSecret(.of("old"), .afterWindow(days: 7)))
         var purge = Mutation(
-            account: StoreFixture.account, at: Timestamp(millisecondsSince1970: .max), keyTerm: 1, command: .purgeDeletedSecret(.of("old")))
+            account: StoreFixture.account, at: Timestamp(millisecondsSince1970: .max), keyTerm: 1,
+            command: .purgeDeletedSecret(.of("old")))
         purge.origin = Origin(node: node, recordCount: 0, call: nil)
         for _ in 0..<2 { _ = try state.apply(purge) }
         let pending = try state.store.pendingAuditRecords(of: node, limit: 9)
         #expect(pending.flatMap(\.systemEvents).map { $0.fields[.action] } == ["EndSecretVersionDelete"])
 
         func acceptsAnchor(_ former: ChainHead, _ count: UInt64, loss: ClosedRange<UInt64>? = nil) throws -> Bool {
-            try state.apply(.anchorTrail(AnchorTrail(of: node, from: former, to: head(count), loss: loss, cleared: pending.map(\.key)))) == .done
+            try state.apply(
+                .anchorTrail(
+                    AnchorTrail(of: node, from: former, to: head(count), loss: loss, cleared: pending.map(\.key))))
+                == .done
         }
-        let done = try [acceptsAnchor(.empty, 5), acceptsAnchor(.empty, 6), acceptsAnchor(head(5), 4), acceptsAnchor(head(5), 4, loss: 3...5), acceptsAnchor(head(4), 9)]
+        let done = try [
+            acceptsAnchor(.empty, 5), acceptsAnchor(.empty, 6), acceptsAnchor(head(5), 4),
+            acceptsAnchor(head(5), 4, loss: 3...5), acceptsAnchor(head(4), 9),
+        ]
         #expect(done == [true, false, false, true, true])
         #expect(try state.store.auditAnchor(of: node).losses == [3...5])
         #expect(try state.store.pendingAuditRecords(of: node, limit: 9).isEmpty)
@@ -82,12 +91,17 @@ struct AuditTests {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let trail = try Trail(path: path, key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
         defer { try? FileManager.default.removeItem(atPath: path) }
-        let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map { AuditRecord(AuditFields($0, "X").with($1), at: 1) }
+        let calls = [(AuditKind.write, AuditOutcome.ok), (.write, .unknown), (.act, .ok)].map {
+            AuditRecord(AuditFields($0, "X").with($1), at: 1)
+        }
         for call in calls { #expect(try trail.append(call, on: loop).wait()) }
         trail.close()
 
         let requests = Set(calls.map(\.request) + [.random()])
-        #expect(try trail.find(requests, after: 0) == [calls[0].request: true, calls[1].request: false, calls[2].request: true])
+        #expect(
+            try trail.find(requests, after: 0) == [
+                calls[0].request: true, calls[1].request: false, calls[2].request: true,
+            ])
         #expect(try trail.find(requests, after: 2) == [calls[2].request: true])
         try FileManager.default.removeItem(atPath: path)
         #expect(try trail.find(requests, after: 0).isEmpty)
@@ -108,7 +122,9 @@ struct AuditTests {
         let stream = try #require(plain.withUnsafeBytes { packing.pack($0) })
         #expect(packing.unpack(stream, byteCountMax: plain.count).elementsEqual(plain) == true)
         #expect(packing.unpack(stream, byteCountMax: 1_000) == Array(plain.prefix(1_000)))
-        #expect(packing.unpack([], byteCountMax: 1_000).isEmpty && packing.unpack([1, 2, 3, 4, 5, 6], byteCountMax: 1_000).isEmpty)
+        #expect(
+            packing.unpack([], byteCountMax: 1_000).isEmpty
+                && packing.unpack([1, 2, 3, 4, 5, 6], byteCountMax: 1_000).isEmpty)
         let half = Array(stream.prefix(stream.count / 2))
         for damaged in [half, half + [UInt8](repeating: 0xFF, count: half.count)] {
             let good = zip(packing.unpack(damaged, byteCountMax: 4 << 20), plain).prefix { $0 == $1 }.count
@@ -116,7 +132,8 @@ struct AuditTests {
         }
     }
 
-    @Test("a full file is compressed, and deleted once it is old and no longer needed", arguments: [Packing.zlib, .zstd])
+    @Test(
+        "a full file is compressed, and deleted once it is old and no longer needed", arguments: [Packing.zlib, .zstd])
     func files(packing: Packing) throws {
         let now = Atomic<Int64>(0)
         let path = NSTemporaryDirectory() + "/audit-\(AuditID.random())"
@@ -135,7 +152,8 @@ struct AuditTests {
         #expect(!FileManager.default.fileExists(atPath: path + "/0000000000000001.packed"))
         try trail.pack(with: packing)
         let magic = packing == .zlib ? "conclave-packed1" : "conclave-packed2"
-        #expect(FileManager.default.contents(atPath: path + "/0000000000000001.packed")?.starts(with: magic.utf8) == true)
+        #expect(
+            FileManager.default.contents(atPath: path + "/0000000000000001.packed")?.starts(with: magic.utf8) == true)
 
         func oldest(day: Int64, needed: UInt64, isConfirmed: Bool = true) throws -> UInt64 {
             now.store(day * 86_400_000, ordering: .relaxed)
@@ -146,6 +164,9 @@ struct AuditTests {
             return check.first
         }
         #expect(try oldest(day: 401, needed: 11, isConfirmed: false) == 1)
-        #expect(try [oldest(day: 400, needed: 11), oldest(day: 401, needed: 10), oldest(day: 401, needed: 11)] == [1, 1, 11])
+        #expect(
+            try [oldest(day: 400, needed: 11), oldest(day: 401, needed: 10), oldest(day: 401, needed: 11)] == [
+                1, 1, 11,
+            ])
     }
 }

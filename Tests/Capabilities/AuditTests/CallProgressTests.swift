@@ -7,20 +7,26 @@ import Testing
 @Suite("Whether a call with a pending record may still write it")
 struct CallProgressTests {
     /// Returns a call's progress in a process that started at time 1,000,000 with 10 records.
-    private func progress(at time: Int64, age: Int64, after count: UInt64 = 11, by caller: String = "Root", hasMissed: Bool = false) -> CallProgress {
+    private func progress(
+        at time: Int64, age: Int64, after count: UInt64 = 11, by caller: String = "Root", hasMissed: Bool = false
+    ) -> CallProgress {
         var fields = AuditFields(.write, "X")
         fields.add(.callerType, caller)
-        return CallProgress(of: AuditRecord(fields, at: time), after: count, opening: (10, 1_000_000), hasMissed: hasMissed, now: time + age)
+        return CallProgress(
+            of: AuditRecord(fields, at: time), after: count, opening: (10, 1_000_000), hasMissed: hasMissed,
+            now: time + age)
     }
 
     @Test("a client's call first awaits its receipt, is then searched for, and finally times out")
     func ages() {
-        #expect([499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [.recent, .slow, .slow, .finished])
+        #expect(
+            [499, 500, 19_999, 20_000].map { progress(at: 1_000_001, age: $0) } == [.recent, .slow, .slow, .finished])
     }
 
     @Test("an operator's call is searched for at once, and has ten minutes unless a record was missed")
     func operators() {
-        #expect([0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [.slow, .slow, .finished])
+        #expect(
+            [0, 599_999, 600_000].map { progress(at: 1_000_001, age: $0, by: "Operator") } == [.slow, .slow, .finished])
         #expect(progress(at: 1_000_001, age: 20_000, by: "Operator", hasMissed: true) == .finished)
     }
 

@@ -13,7 +13,9 @@ struct ConsoleSearchTests {
         return fields
     }
 
-    @Test("recognizes successful console lookups", arguments: ["secretsmanager:DescribeSecret", "conclave:ListMissingRights", "iam:GetUser", "kms:GetKeyPolicy"])
+    @Test(
+        "recognizes successful console lookups",
+        arguments: ["secretsmanager:DescribeSecret", "conclave:ListMissingRights", "iam:GetUser", "kms:GetKeyPolicy"])
     func lookups(_ name: String) {
         #expect(call(name).with(.ok).isConsoleLookup)
         #expect(!call(name, agent: "Boto3/1.40").with(.ok).isConsoleLookup)
@@ -30,8 +32,10 @@ struct ConsoleSearchTests {
     @Test(
         "calls that return a value or credentials are not lookups",
         arguments: [
-            "secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory",
-            "ssm:GetParametersByPath", "kms:Decrypt", "lambda:ListFunctions", "sts:GetSessionToken", "sts:GetConsoleSession",
+            "secretsmanager:GetSecretValue", "secretsmanager:BatchGetSecretValue", "ssm:GetParameter",
+            "ssm:GetParameterHistory",
+            "ssm:GetParametersByPath", "kms:Decrypt", "lambda:ListFunctions", "sts:GetSessionToken",
+            "sts:GetConsoleSession",
         ])
     func values(_ name: String) { #expect(!call(name).with(.ok).isConsoleLookup) }
 
@@ -40,7 +44,10 @@ struct ConsoleSearchTests {
         var counts = MatchCounts(from: 500, seconds: 60)
         for time: Int64 in [180_500, 60_499, 500] { counts.add(call("iam:GetUser").with(.ok), at: time) }
         counts.add(call("iam:GetUser").with(.denied), at: 60_500)
-        #expect(counts.intervals == [.init(number: 0, matches: 2), .init(number: 1, matches: 1, denied: 1), .init(number: 3, matches: 1)])
+        #expect(
+            counts.intervals == [
+                .init(number: 0, matches: 2), .init(number: 1, matches: 1, denied: 1), .init(number: 3, matches: 1),
+            ])
     }
 
     @Test("an extreme start time from a page token does not overflow", arguments: [Int64.min, .min + 1, .max])

@@ -41,8 +41,10 @@ struct DamagedTrailTests {
         for offset in starts[number - 1]..<starts[number] {
             var damaged = bytes
             damaged[offset] ^= 0x41
-            #expect(goodRecords(in: damaged, last: 5) == (1...5).filter { $0 != number }.map(UInt64.init), "byte \(offset)")
-            #expect(end(of: damaged, anchored: 0) == (end(of: bytes, anchored: 0).head, UInt64(number)), "byte \(offset)")
+            #expect(
+                goodRecords(in: damaged, last: 5) == (1...5).filter { $0 != number }.map(UInt64.init), "byte \(offset)")
+            #expect(
+                end(of: damaged, anchored: 0) == (end(of: bytes, anchored: 0).head, UInt64(number)), "byte \(offset)")
         }
     }
 
@@ -52,7 +54,9 @@ struct DamagedTrailTests {
         bytes.replaceSubrange(1_024..<1_536, with: [UInt8](repeating: 0, count: 512))
         let whole = UInt64(starts.count(where: { $0 <= 1_024 }) - 1)
         #expect(end(of: bytes, anchored: whole).head.count == whole && end(of: bytes, anchored: whole).damaged == nil)
-        #expect(end(of: bytes, anchored: whole + 1).head.count == 30 && end(of: bytes, anchored: whole + 1).damaged == whole + 1)
+        #expect(
+            end(of: bytes, anchored: whole + 1).head.count == 30
+                && end(of: bytes, anchored: whole + 1).damaged == whole + 1)
         #expect(goodRecords(in: bytes, last: 30).suffix(18) == Array(13...30))
     }
 }

@@ -27,8 +27,11 @@ struct DeferredPendingRecordsTests {
     private func head(_ count: UInt64) -> ChainHead { count == 0 ? .empty : ChainHead(count: count, link: request(1)) }
 
     private func mutation(_ command: Command, of call: Int? = nil, level: FeatureLevel = .newest) -> Mutation {
-        var mutation = Mutation(account: StoreFixture.account, at: StoreFixture.start, keyTerm: 1, level: level, command: command)
-        mutation.origin = Origin(node: node, recordCount: 7, call: call.map { AuditRecord(AuditFields(.write, "X"), at: 1, request: request($0)) })
+        var mutation = Mutation(
+            account: StoreFixture.account, at: StoreFixture.start, keyTerm: 1, level: level, command: command)
+        mutation.origin = Origin(
+            node: node, recordCount: 7,
+            call: call.map { AuditRecord(AuditFields(.write, "X"), at: 1, request: request($0)) })
         return mutation
     }
 
@@ -38,7 +41,8 @@ struct DeferredPendingRecordsTests {
 
     private func clearingAnchor(of calls: [Int], after count: UInt64) -> Mutation {
         let keys = calls.map { PendingAuditRecords.Key(node: node, request: request($0)) }
-        return mutation(.anchorTrail(AnchorTrail(of: node, from: head(count), to: head(count + 1), loss: nil, cleared: keys)))
+        return mutation(
+            .anchorTrail(AnchorTrail(of: node, from: head(count), to: head(count + 1), loss: nil, cleared: keys)))
     }
 
     /// Applies `log` in transactions of `count` entries each.
@@ -48,7 +52,8 @@ struct DeferredPendingRecordsTests {
             try state.store.environment.write { txn in
                 let deferred = DeferredPendingRecords()
                 for offset in first..<min(first + count, log.count) {
-                    _ = try state.store.apply(log[offset], at: UInt64(offset + 1), term: 0, in: &txn, deferring: deferred)
+                    _ = try state.store.apply(
+                        log[offset], at: UInt64(offset + 1), term: 0, in: &txn, deferring: deferred)
                 }
                 try state.store.store(deferred, in: &txn)
             }
@@ -67,12 +72,15 @@ struct DeferredPendingRecordsTests {
         }
     }
 
-    private func pendingSecretNames(_ state: StoreFixture) throws -> [String?] { try state.store.pendingAuditRecords(of: node, limit: 99).map { $0.call?.fields[.secret] } }
+    private func pendingSecretNames(_ state: StoreFixture) throws -> [String?] {
+        try state.store.pendingAuditRecords(of: node, limit: 99).map { $0.call?.fields[.secret] }
+    }
 
     @Test("rows and state hash do not depend on commit boundaries")
     func commitBoundaries() throws {
         let log = [
-            creation("paid", of: 1), creation("first", of: 2), creation("twice", of: 3), mutation(.restoreSecret(.of("missing")), of: 4),
+            creation("paid", of: 1), creation("first", of: 2), creation("twice", of: 3),
+            mutation(.restoreSecret(.of("missing")), of: 4),
             creation("second", of: 2), creation("again", of: 3), creation("old", of: 5, level: .v0_7),
             clearingAnchor(of: [1, 3, 5, 9], after: 0), creation("late", of: 6),
             // Refused, because it builds on an outdated anchor.
@@ -103,9 +111,13 @@ struct DeferredPendingRecordsTests {
     @Test("the applier stores records that were not cleared")
     func applier() throws {
         let state = try StoreFixture()
-        let applier = Applier(stateMachine: state.store, appliedIndex: 0, logger: Logger(label: "test")) { Issue.record("\($0)") }
+        let applier = Applier(stateMachine: state.store, appliedIndex: 0, logger: Logger(label: "test")) {
+            Issue.record("\($0)")
+        }
         let log = [creation("a", of: 1), creation("b", of: 2), clearingAnchor(of: [1], after: 0)]
-        applier.enqueue(log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) })
+        applier.enqueue(
+            log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) }
+        )
         applier.close()
         #expect(try pendingSecretNames(state) == ["b"])
     }
@@ -115,15 +127,21 @@ struct DeferredPendingRecordsTests {
         let directory = try StateDirectory()
         var configuration = Environment.Configuration(path: directory.path)
         configuration.mapSizeBytes = 256 << 10
-        let store = try StateStore(environment: try Environment(configuration), keyring: keyring, scope: StoreFixture.scope)
+        let store = try StateStore(
+            environment: try Environment(configuration), keyring: keyring, scope: StoreFixture.scope)
         try store.environment.write { txn in try store.setLevel(.newest, in: &txn) }
         // Every tenth entry clears the five calls before it.
         let log = (1...1_500).map { number in
             number.isMultiple(of: 10)
-                ? clearingAnchor(of: Array((number - 5)..<number), after: UInt64(number / 10 - 1)) : creation("secret-\(number)", of: number)
+                ? clearingAnchor(of: Array((number - 5)..<number), after: UInt64(number / 10 - 1))
+                : creation("secret-\(number)", of: number)
         }
-        let applier = Applier(stateMachine: store, appliedIndex: 0, logger: Logger(label: "test")) { Issue.record("\($0)") }
-        applier.enqueue(log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) })
+        let applier = Applier(stateMachine: store, appliedIndex: 0, logger: Logger(label: "test")) {
+            Issue.record("\($0)")
+        }
+        applier.enqueue(
+            log.indices.map { Applier.Entry(index: UInt64($0 + 1), term: 0, content: .mutation(log[$0]), byteCount: 1) }
+        )
         applier.close()
 
         #expect(try store.environment.statistics().mapSizeBytes >= 4 * configuration.mapSizeBytes)
@@ -142,14 +160,22 @@ struct DeferredPendingRecordsTests {
         let state = try state(after: [mutation(.createSecret(create), of: 1), creation("b", of: 2)], commitEvery: 2)
         func common(_ name: String) -> [(AuditField, String)] {
             let arn = StoreFixture.scope.arn(account: StoreFixture.account, .of(name)).description
-            return [(.service, "conclave"), (.action, "X"), (.kind, "write"), (.account, "123456789012"), (.secret, name), (.resource, arn)]
+            return [
+                (.service, "conclave"), (.action, "X"), (.kind, "write"), (.account, "123456789012"), (.secret, name),
+                (.resource, arn),
+            ]
         }
         let version = try #require(create.version)
-        let written: [(AuditField, String)] = [(.versionWritten, version.id.rawValue), (.label, "AWSCURRENT"), (.key, version.value.keyReference)]
+        let written: [(AuditField, String)] = [
+            (.versionWritten, version.id.rawValue), (.label, "AWSCURRENT"), (.key, version.value.keyReference),
+        ]
         let expected = [(UInt8(1), common("a") + written), (2, common("b"))].map { number, fields -> [UInt8] in
             let texts: [UInt8] = fields.flatMap { [$0.rawValue, UInt8($1.utf8.count)] + Array($1.utf8) }
             func padded(_ last: UInt8, to count: Int) -> [UInt8] { [UInt8](repeating: 0, count: count - 1) + [last] }
-            let parts = [[1], padded(7, to: 8), [1], padded(UInt8(24 + texts.count), to: 4), padded(1, to: 8), padded(number, to: 16), texts, [0]]
+            let parts = [
+                [1], padded(7, to: 8), [1], padded(UInt8(24 + texts.count), to: 4), padded(1, to: 8),
+                padded(number, to: 16), texts, [0],
+            ]
             return Array(parts.joined())
         }
         let opened = try rows(of: state).map { row in
@@ -170,7 +196,8 @@ struct DeferredPendingRecordsTests {
         #expect(call.bytes.array == [1] + callBytes)
         #expect(entry.bytes.array == [1] + entryBytes)
 
-        let command = Command.anchorTrail(AnchorTrail(of: node, from: .empty, to: .empty, loss: nil, cleared: [call, entry]))
+        let command = Command.anchorTrail(
+            AnchorTrail(of: node, from: .empty, to: .empty, loss: nil, cleared: [call, entry]))
         let expected: [[UInt8]] = [[29], [4, 0, 0, 0, 0, 0, 0].flatMap(number), [0], [1], entryBytes, [1], callBytes]
         let clearing = mutation(command)
         let encoded = clearing.encode()

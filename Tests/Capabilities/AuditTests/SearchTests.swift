@@ -9,21 +9,27 @@ import Testing
 @Suite("Parsing audit searches")
 struct SearchTests {
     private func query(secret: String? = nil, action: String? = nil) throws -> AuditQuery {
-        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).query(knownActions: ["GetSecretValue"])
+        try SearchAuditRecords(principal: nil, secret: secret, action: action, outcome: nil, requestId: nil).query(
+            knownActions: ["GetSecretValue"])
     }
 
     @Test(
         "wildcard patterns",
         arguments: [
-            ("prod/*", "prod/a/b", true), ("prod/*", "prod/", true), ("prod/*", "prod", false), ("*/db", "a/db/db", true), ("a?c", "abc", true),
-            ("a?c", "ac", false), ("*a*b", "xaxbxb", true), ("*a*b", "xaxbx", false), ("PROD*", "prod", false), ("**", "", true), ("", "a", false),
+            ("prod/*", "prod/a/b", true), ("prod/*", "prod/", true), ("prod/*", "prod", false),
+            ("*/db", "a/db/db", true), ("a?c", "abc", true),
+            ("a?c", "ac", false), ("*a*b", "xaxbxb", true), ("*a*b", "xaxbx", false), ("PROD*", "prod", false),
+            ("**", "", true), ("", "a", false),
         ])
-    func patterns(_ pattern: String, _ text: String, _ matches: Bool) { #expect(TextPattern(pattern).matches(text) == matches) }
+    func patterns(_ pattern: String, _ text: String, _ matches: Bool) {
+        #expect(TextPattern(pattern).matches(text) == matches)
+    }
 
     @Test("a known action can rule out files, and a pattern cannot")
     func summaries() throws {
         func members(_ query: AuditQuery) throws -> (clauses: Int, hasPatterns: Bool) {
-            let json = try #require(try JSONSerialization.jsonObject(with: try JSONEncoder().encode(query)) as? [String: Any])
+            let json = try #require(
+                try JSONSerialization.jsonObject(with: try JSONEncoder().encode(query)) as? [String: Any])
             return (try #require(json["clauses"] as? [Any]).count, json["patterns"] != nil)
         }
         #expect(try members(query(secret: "prod/*")) == (0, true))

@@ -13,7 +13,9 @@ final class TrailCopyTests {
     private let folder = FileManager.default.temporaryDirectory.path + "/conclave-copies-" + UUID().uuidString
     private let chain = ChainID(node: 1)
 
-    init() throws { try FileManager.default.createDirectory(atPath: folder + "/copies", withIntermediateDirectories: true) }
+    init() throws {
+        try FileManager.default.createDirectory(atPath: folder + "/copies", withIntermediateDirectories: true)
+    }
     deinit { try? FileManager.default.removeItem(atPath: folder) }
 
     private var original: TrailDirectory { TrailDirectory(path: folder + "/original", key: key) }
@@ -24,7 +26,8 @@ final class TrailCopyTests {
         var writer = ChainWriter(original, after: head)
         for _ in 0..<count {
             var record: [UInt8] = []
-            AuditRecord(AuditFields(.read, "X", ["text": String(repeating: "x", count: byteCount)]), at: 5).write(to: &record)
+            AuditRecord(AuditFields(.read, "X", ["text": String(repeating: "x", count: byteCount)]), at: 5).write(
+                to: &record)
             try record.withUnsafeBytes { try writer.write([$0.part(from: 4)]) }
         }
         return ChainReader(directory: original, first: 1, head: writer.head)

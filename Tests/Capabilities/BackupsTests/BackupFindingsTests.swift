@@ -9,7 +9,9 @@ import Testing
 struct BackupFindingsTests {
     /// Returns the findings at `hour` for a six-hour schedule, after applying `events`, which are keyed by hour.
     private func findings(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double) -> [String] {
-        func time(_ hour: Double) -> Timestamp { Timestamp(millisecondsSince1970: 1_700_000_000_000 + Int64(hour * 3_600_000)) }
+        func time(_ hour: Double) -> Timestamp {
+            Timestamp(millisecondsSince1970: 1_700_000_000_000 + Int64(hour * 3_600_000))
+        }
         var record = BackupRecord()
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 21_600, keptCount: 2)), at: time(0))
         for (hour, command) in events { record.change(by: command, at: time(hour)) }
@@ -19,8 +21,12 @@ struct BackupFindingsTests {
     @Test func `the advice starts with the directory setting if this node or the leader has none`() {
         let now = Timestamp(millisecondsSince1970: 1_700_000_000_000)
         var record = BackupRecord()
-        func advice(hasDirectory: Bool) -> String { record.findings(at: now, hasDirectory: hasDirectory).map(\.advice).joined() }
-        #expect(advice(hasDirectory: false).hasPrefix("Set snapshot-directory") && advice(hasDirectory: true).hasPrefix("conclave"))
+        func advice(hasDirectory: Bool) -> String {
+            record.findings(at: now, hasDirectory: hasDirectory).map(\.advice).joined()
+        }
+        #expect(
+            advice(hasDirectory: false).hasPrefix("Set snapshot-directory")
+                && advice(hasDirectory: true).hasPrefix("conclave"))
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 21_600, keptCount: 2)), at: now)
         record.change(by: .failed(.save, "node 2: \(SharedSnapshots.noDirectory)"), at: now)
         #expect(advice(hasDirectory: true).hasPrefix("Set snapshot-directory"))
@@ -34,13 +40,17 @@ struct BackupFindingsTests {
 
     @Test func `a failure shows at once, and is critical while no snapshot exists`() {
         #expect(findings([0: .failed(.save, "why")], at: 0) == ["backup-failing critical"])
-        #expect(findings([0: .done(.save), 0: .done(.proof), 6: .failed(.save, "why")], at: 8) == ["backup-failing warning"])
+        #expect(
+            findings([0: .done(.save), 0: .done(.proof), 6: .failed(.save, "why")], at: 8) == ["backup-failing warning"]
+        )
         #expect(findings([0: .failed(.save, "why"), 1: .schedule(nil)], at: 2) == ["backup-unscheduled advice"])
     }
 
     @Test func `snapshots count as unproved after a failed proof, without a first proof, or after 36 hours`() {
         #expect(findings([0: .done(.save), 0: .failed(.proof, "why")], at: 0) == ["backup-unproved warning"])
-        #expect(findings([0: .done(.save)], at: 1.9).isEmpty && findings([0: .done(.save)], at: 2.1) == ["backup-unproved warning"])
+        #expect(
+            findings([0: .done(.save)], at: 1.9).isEmpty
+                && findings([0: .done(.save)], at: 2.1) == ["backup-unproved warning"])
         #expect(findings([0: .done(.proof), 35: .done(.save)], at: 35.9).isEmpty)
         #expect(findings([0: .done(.proof), 35: .done(.save)], at: 36.1) == ["backup-unproved warning"])
     }

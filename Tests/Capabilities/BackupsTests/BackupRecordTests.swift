@@ -10,7 +10,9 @@ import struct Raft.NodeID
 
 @Suite("The replicated backup record")
 struct BackupRecordTests {
-    private func seal(_ node: UInt64, _ key: UInt8) -> BackupCommand { .seal(NodeID(node), RootSeal(kind: "file", wrappedKey: [key])) }
+    private func seal(_ node: UInt64, _ key: UInt8) -> BackupCommand {
+        .seal(NodeID(node), RootSeal(kind: "file", wrappedKey: [key]))
+    }
 
     @Test("a failure is kept until that work succeeds or the schedule is set again")
     func failures() {
@@ -31,9 +33,13 @@ struct BackupRecordTests {
         var record = BackupRecord()
         let schedule = BackupSchedule(intervalSeconds: 60, keptCount: 2)
         let later = StoreFixture.start.adding(milliseconds: 60_000)
-        for command: BackupCommand in [.schedule(schedule), .done(.save), .schedule(nil)] { record.change(by: command, at: StoreFixture.start) }
+        for command: BackupCommand in [.schedule(schedule), .done(.save), .schedule(nil)] {
+            record.change(by: command, at: StoreFixture.start)
+        }
         record.change(by: .schedule(nil), at: later)
-        #expect(record.saves.doneAt == StoreFixture.start && record.scheduledAt == StoreFixture.start, "its newest snapshot can still be proved")
+        #expect(
+            record.saves.doneAt == StoreFixture.start && record.scheduledAt == StoreFixture.start,
+            "its newest snapshot can still be proved")
         record.change(by: .schedule(schedule), at: later)
         #expect(record.saves.doneAt == nil && record.scheduledAt == later)
     }

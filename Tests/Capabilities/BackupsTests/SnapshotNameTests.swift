@@ -5,16 +5,20 @@ import Testing
 @testable import State
 
 struct SnapshotNameTests {
-    private let names = SnapshotName(cluster: "0123abcdef", scheduledAt: Timestamp(millisecondsSince1970: 0x697e_0a00 * 1_000 + 999))
+    private let names = SnapshotName(
+        cluster: "0123abcdef", scheduledAt: Timestamp(millisecondsSince1970: 0x697e_0a00 * 1_000 + 999))
 
     private func name(_ day: Int) -> String { "conclave-0123abcd-697e0a00-2026010\(day)T000000Z.snapshot" }
 
     @Test func nameEncodesClusterScheduleAndTime() {
-        #expect(names.text(at: Timestamp(millisecondsSince1970: 1_769_903_999_123)) == "conclave-0123abcd-697e0a00-20260131T235959Z.snapshot")
+        #expect(
+            names.text(at: Timestamp(millisecondsSince1970: 1_769_903_999_123))
+                == "conclave-0123abcd-697e0a00-20260131T235959Z.snapshot")
     }
 
     @Test func theNewestAreKept() {
-        #expect(names.obsolete(of: [name(3), name(1), name(2), name(4)], keeping: 2, upTo: name(4)) == [name(1), name(2)])
+        #expect(
+            names.obsolete(of: [name(3), name(1), name(2), name(4)], keeping: 2, upTo: name(4)) == [name(1), name(2)])
         #expect(names.obsolete(of: [name(1)], keeping: 2, upTo: name(1)).isEmpty)
     }
 
@@ -35,16 +39,21 @@ struct SnapshotNameTests {
         let restored = snapshot(scheduledOn: 5, savedOn: 7)
         #expect(SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4)]))
         #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 6)]))
-        #expect(!SnapshotName.isSuccessor(restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4, cluster: "ffffffff")]))
+        #expect(
+            !SnapshotName.isSuccessor(
+                restored, of: [restored, snapshot(scheduledOn: 1, savedOn: 4, cluster: "ffffffff")]))
         // The clone has stopped, and the original cluster continues.
-        #expect(SnapshotName.isSuccessor(snapshot(scheduledOn: 1, savedOn: 8), of: [restored, snapshot(scheduledOn: 1, savedOn: 8)]))
+        #expect(
+            SnapshotName.isSuccessor(
+                snapshot(scheduledOn: 1, savedOn: 8), of: [restored, snapshot(scheduledOn: 1, savedOn: 8)]))
     }
 
     @Test(arguments: [
         "notes.txt", "conclave-0123abcd-697e0a01-20260101T000000Z.snapshot",
         "conclave-ffffffff-20260101T000000Z.snapshot", "conclave-0123abcd-697e0a00-monday.snapshot",
         "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.bak",
-        "conclave-0123abcd-697e0a00-20260101T000000Z", "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.partial-monday", "",
+        "conclave-0123abcd-697e0a00-20260101T000000Z",
+        "conclave-0123abcd-697e0a00-20260101T000000Z.snapshot.partial-monday", "",
     ])
     func unrelatedFilesAreKept(name: String) {
         #expect(names.obsolete(of: [name, self.name(5)], keeping: 1, upTo: self.name(5)).isEmpty)

@@ -8,8 +8,12 @@ struct SnapshotPlanTests {
     private static let start = Timestamp(millisecondsSince1970: 1_700_000_000_000)
 
     /// Returns the work due at `hour` for an hourly schedule, after applying `events`, which are keyed by hour.
-    private func next(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0) -> BackupWork? {
-        func time(_ hour: Double) -> Timestamp { Timestamp(millisecondsSince1970: Self.start.millisecondsSince1970 + Int64(hour * 3_600_000)) }
+    private func next(_ events: KeyValuePairs<Double, BackupCommand>, at hour: Double, leadingSince: Double = 0)
+        -> BackupWork?
+    {
+        func time(_ hour: Double) -> Timestamp {
+            Timestamp(millisecondsSince1970: Self.start.millisecondsSince1970 + Int64(hour * 3_600_000))
+        }
         var record = BackupRecord()
         record.change(by: .schedule(BackupSchedule(intervalSeconds: 3_600, keptCount: 2)), at: Self.start)
         for (hour, command) in events { record.change(by: command, at: time(hour)) }

@@ -15,15 +15,18 @@ struct AccessQueryTests {
     private static let user = "arn:aws:iam::\(TestService.account):user/ann"
 
     private func explain(
-        _ service: TestService, _ principal: String = user, _ action: String = read, on resource: String = "db", _ context: [String: [String]] = [:]
+        _ service: TestService, _ principal: String = user, _ action: String = read, on resource: String = "db",
+        _ context: [String: [String]] = [:]
     ) async throws -> AccessAnswer {
-        try await AccessQuery(principal: principal, action: action, resource: resource, context: context).answer(by: service.services)
+        try await AccessQuery(principal: principal, action: action, resource: resource, context: context).answer(
+            by: service.services)
     }
 
     @Test func `an allowed request names the statement that it depends on`() async throws {
         let service = try TestService()
         let arn = try await service.makeSecret("db")
-        _ = try await service.makeUser("ann", policy: D.of(D.statement("Allow", ["iam:*"]), D.statement("Allow", [Self.read], on: arn)))
+        _ = try await service.makeUser(
+            "ann", policy: D.of(D.statement("Allow", ["iam:*"]), D.statement("Allow", [Self.read], on: arn)))
         let answer = try await explain(service)
         #expect(answer.decision == .allowed && answer.resource == arn && answer.principal == Self.user)
         #expect(answer.reason == "Statement 2 of the policy p of the user ann allows it, and nothing forbids it.")
@@ -77,7 +80,8 @@ struct AccessQueryTests {
         #expect(withoutContext.decision == .explicitDeny && withoutContext.missingContext == ["aws:SourceIp"])
         let inside = try await explain(service, ["aws:SourceIp": ["10.1.2.3"]])
         #expect(inside.decision == .allowed && inside.missingContext.isEmpty)
-        let warning = "would forbid it if this held: NotIpAddress aws:SourceIp. In the request, aws:SourceIp is '10.1.2.3'."
+        let warning =
+            "would forbid it if this held: NotIpAddress aws:SourceIp. In the request, aws:SourceIp is '10.1.2.3'."
         #expect(inside.changes.last?.hasSuffix(warning) == true)
     }
 
@@ -86,7 +90,9 @@ struct AccessQueryTests {
         _ = try await service.makeSecret("db")
         _ = try await service.makeUser("ann", boundary: D.of(D.statement("Allow", ["iam:*"])))
         let policy = try await service.changeIdentities { identities in
-            let policy = try identities.createPolicy("readers", document: D.everything, id: "ANPA11111111111111111", at: 1).identity.arn
+            let policy = try identities.createPolicy(
+                "readers", document: D.everything, id: "ANPA11111111111111111", at: 1
+            ).identity.arn
             _ = try identities.createGroup("ops", id: "AGPA11111111111111111", at: 1)
             try identities.attachPolicy(policy, to: .group("ops"))
             try identities.addUser("ann", toGroup: "ops")
@@ -97,7 +103,9 @@ struct AccessQueryTests {
         #expect(bounded.reason == "The permissions boundary of the user ann does not allow it.")
         try await service.changeIdentities { try $0.setBoundary(nil, ofUser: "ann") }
         let answer = try await explain(service)
-        #expect(answer.reason == "Statement 1 of the managed policy readers of the group ops allows it, and nothing forbids it.")
+        #expect(
+            answer.reason
+                == "Statement 1 of the managed policy readers of the group ops allows it, and nothing forbids it.")
         #expect(answer.decidedBy?.policyArn == policy)
     }
 
@@ -113,10 +121,13 @@ struct AccessQueryTests {
         #expect(refused.changes.last?.contains(#""Principal":{"AWS":"\#(bob)"}"#) == true)
         _ = try await service.makeUser("eve", in: TestService.otherAccount)
         let both = try await explain(service, "arn:aws:iam::\(TestService.otherAccount):user/eve", on: arn).changes
-        #expect(both.count == 2 && both[0].hasPrefix("Give the user eve this policy") && both[1].hasPrefix("Besides: Give the secret this policy"))
+        #expect(
+            both.count == 2 && both[0].hasPrefix("Give the user eve this policy")
+                && both[1].hasPrefix("Besides: Give the secret this policy"))
         try await service.attach(D.of(D.statement(principal: #"{"AWS":"\#(bob)"}"#)), to: "db")
         #expect(try await explain(service, bob, "secretsmanager:DescribeSecret", on: arn).decision == .allowed)
-        #expect(try await explain(service, bob, on: arn).reason.contains("values under the default key are never shared"))
+        #expect(
+            try await explain(service, bob, on: arn).reason.contains("values under the default key are never shared"))
     }
 
     @Test func `a role can be assumed if its trust policy allows it`() async throws {
@@ -136,15 +147,22 @@ struct AccessQueryTests {
         try await service.changeIdentities { try $0.updateTrustPolicy(D.of(statement), ofRole: "app") }
         #expect(try await explain(service, Self.user, "sts:AssumeRole", on: role).decision == .allowed)
         let root = "arn:aws:iam::\(TestService.account):root"
-        #expect(try await explain(service, root, "sts:AssumeRole", on: role).reason == "The root of an account cannot assume a role.")
+        #expect(
+            try await explain(service, root, "sts:AssumeRole", on: role).reason
+                == "The root of an account cannot assume a role.")
         #expect(try await explain(service, role).decision == .allowed)
-        #expect(try await explain(service, "arn:aws:sts::\(TestService.account):assumed-role/app/s").reason.contains("the role app allows it"))
+        #expect(
+            try await explain(service, "arn:aws:sts::\(TestService.account):assumed-role/app/s").reason.contains(
+                "the role app allows it"))
     }
 
     @Test func `unknown actions in a policy are flagged`() async throws {
         let service = try TestService()
         _ = try await service.makeSecret("db")
-        let actions = ["secretsmanager:GetSecretValues", "secretmanager:*", "secretsmanager:Describe*", "s3:GetObjects", "iam:PassRole", "*"]
+        let actions = [
+            "secretsmanager:GetSecretValues", "secretmanager:*", "secretsmanager:Describe*", "s3:GetObjects",
+            "iam:PassRole", "*",
+        ]
         _ = try await service.makeUser("ann", policy: D.of(D.statement("Deny", actions.dropLast()), D.statement()))
         let answer = try await explain(service)
         #expect(answer.decision == .allowed)
@@ -157,10 +175,15 @@ struct AccessQueryTests {
 
     @Test func `a missing secret is evaluated like an existing one`() async throws {
         let service = try TestService()
-        _ = try await service.makeUser("ann", policy: D.of(D.statement(on: "arn:aws:secretsmanager:*:*:secret:db-??????")))
+        _ = try await service.makeUser(
+            "ann", policy: D.of(D.statement(on: "arn:aws:secretsmanager:*:*:secret:db-??????")))
         let answer = try await explain(service)
-        #expect(answer.decision == .allowed && answer.notes.first?.hasPrefix("The account \(TestService.account) has no secret 'db' now.") == true)
-        #expect(try await explain(service, Self.user, "secretsmanager:createsecret").action == "secretsmanager:CreateSecret")
+        #expect(
+            answer.decision == .allowed
+                && answer.notes.first?.hasPrefix("The account \(TestService.account) has no secret 'db' now.") == true)
+        #expect(
+            try await explain(service, Self.user, "secretsmanager:createsecret").action == "secretsmanager:CreateSecret"
+        )
     }
 
     @Test func `a disabled account is denied everything`() async throws {
@@ -168,7 +191,8 @@ struct AccessQueryTests {
         let signer = try await service.makeUser("ann", policy: D.everything)
         try await AccountManager(service.services).setDisabled(true, TestService.account)
         #expect(try await explain(service).decision == .accountDisabled)
-        #expect(try await service.call("ListSecrets", json: "{}", as: signer).refusal.type == "UnrecognizedClientException")
+        #expect(
+            try await service.call("ListSecrets", json: "{}", as: signer).refusal.type == "UnrecognizedClientException")
         #expect(try await service.call("ListSecrets").refusal.type == "UnrecognizedClientException")
     }
 
@@ -187,10 +211,14 @@ struct AccessQueryTests {
         (user, "sts:AssumeRole", "app", "'app' is not an ARN"),
         (user, "sts:AssumeRoleWithWebIdentity", "app", "read the role's trust policy"),
     ])
-    func `an invalid query is refused with an explanation`(principal: String, action: String, resource: String, sentence: String) async throws {
+    func `an invalid query is refused with an explanation`(
+        principal: String, action: String, resource: String, sentence: String
+    ) async throws {
         let service = try TestService()
         _ = try await service.makeUser("ann")
-        let error = await #expect(throws: OperatorError.self) { try await explain(service, principal, action, on: resource) }
+        let error = await #expect(throws: OperatorError.self) {
+            try await explain(service, principal, action, on: resource)
+        }
         #expect(error?.description.contains(sentence) == true, "\(error?.description ?? "")")
     }
 }

@@ -16,11 +16,20 @@ struct IAMConditionTests {
             (CreateRole.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:RequestTag/team", ["x"]),
             (CreatePolicy.self, "PolicyName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:TagKeys", ["Team"]),
             (CreateGroup.self, "GroupName=a", "aws:TagKeys", nil),
-            (TagEntity<RoleSubject>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x", "aws:RequestTag/other", nil),
-            (UntagEntity<RoleSubject>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys", ["Team", "Stage"]),
+            (
+                TagEntity<RoleSubject>.self, "RoleName=a&Tags.member.1.Key=Team&Tags.member.1.Value=x",
+                "aws:RequestTag/other", nil
+            ),
+            (
+                UntagEntity<RoleSubject>.self, "RoleName=a&TagKeys.member.1=Team&TagKeys.member.2=Stage", "aws:TagKeys",
+                ["Team", "Stage"]
+            ),
             (AttachPolicy<UserSubject>.self, "UserName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
             (DetachPolicy<GroupSubject>.self, "GroupName=a&PolicyArn=\(arn)", "iam:PolicyARN", [arn]),
-            (PutPermissionsBoundary<RoleSubject>.self, "RoleName=a&PermissionsBoundary=\(arn)", "iam:PermissionsBoundary", [arn]),
+            (
+                PutPermissionsBoundary<RoleSubject>.self, "RoleName=a&PermissionsBoundary=\(arn)",
+                "iam:PermissionsBoundary", [arn]
+            ),
         ] as [(any Operation.Type, String, String, [String]?)])
     func `conditions can test tags and managed policies`(
         _ operation: any Operation.Type, _ form: String, _ key: String, _ texts: [String]?
@@ -28,7 +37,9 @@ struct IAMConditionTests {
         #expect(try value(of: ConditionKey(key), operation, form) == texts)
     }
 
-    private func value<Request: Operation>(of key: ConditionKey, _ operation: Request.Type, _ form: String) throws -> [String]? {
+    private func value<Request: Operation>(of key: ConditionKey, _ operation: Request.Type, _ form: String) throws
+        -> [String]?
+    {
         let body = QueryForm.members(of: form.utf8.span.bytes)
         var members = Members(try #require(body))
         return switch Request.condition(key, of: Request.Input(reading: &members)) {

@@ -9,7 +9,9 @@ struct QueryParameterTests {
 
     @Test func `parameters become lists and structures`() throws {
         let form = try #require(
-            members("Tags.member.2.Key=b&UserName=ann&Tags.member.1.Key=a&Tags.member.1.Value=1&TagKeys.member.10=x&TagKeys.member.9=y"))
+            members(
+                "Tags.member.2.Key=b&UserName=ann&Tags.member.1.Key=a&Tags.member.1.Value=1&TagKeys.member.10=x&TagKeys.member.9=y"
+            ))
         guard case .array(let tags)? = form["Tags"], case .array(let keys)? = form["TagKeys"] else {
             Issue.record("no lists")
             return
@@ -21,7 +23,8 @@ struct QueryParameterTests {
     }
 
     @Test(arguments: [
-        "a.b.c", "member", "a.member", "a.member.x=1", "a.member.1=x&a.member.1.b=y", "a=1&a.b=2", "...=1", "a.member.99999999999999999999=1",
+        "a.b.c", "member", "a.member", "a.member.x=1", "a.member.1=x&a.member.1.b=y", "a=1&a.b=2", "...=1",
+        "a.member.99999999999999999999=1",
     ])
     func `malformed parameter names do not break parsing`(_ form: String) {
         #expect(members(form) != nil)

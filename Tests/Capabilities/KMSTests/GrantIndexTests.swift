@@ -16,7 +16,8 @@ struct GrantIndexTests {
         var index = GrantIndex()
         for (number, grantee) in grantees.enumerated() {
             var grant = KeyGrant(
-                key: .random(in: account), issuer: account, createdAt: Timestamp(millisecondsSince1970: 0), grantee: grantee,
+                key: .random(in: account), issuer: account, createdAt: Timestamp(millisecondsSince1970: 0),
+                grantee: grantee,
                 scope: KeyGrant.Scope(operations: ["Decrypt"], constraint: nil))
             grant.id = "\(number)"
             index.insert(grant)

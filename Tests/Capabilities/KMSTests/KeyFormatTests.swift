@@ -45,7 +45,8 @@ struct KeyFormatTests {
         grant.name = "n"
         grant.retiringPrincipal = "r"
         let changes: [KeyChange] = [
-            .key(key), .material(key.newest, wrapped: [0xEE]), .alias(KeyAlias(name: "a", key: id, createdAt: time, changedAt: time)),
+            .key(key), .material(key.newest, wrapped: [0xEE]),
+            .alias(KeyAlias(name: "a", key: id, createdAt: time, changedAt: time)),
             .removeAlias("a"), .grant(grant), .removeGrant(id, id: "i"), .destroy(id),
         ]
         try check(
@@ -67,10 +68,12 @@ struct KeyFormatTests {
         let secret = SecretReference(name: try #require(SecretName("s")), suffix: try #require(ARNSuffix("AAAAAA")))
         let move = ChangeSecretKey.RewrappedKey(version: VersionID("v"), keyReference: "r", wrappedDataKey: [0xEE])
         try check(
-            .changeSecretKey(ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), rewrappedKeys: [move], changedAt: time)),
+            .changeSecretKey(
+                ChangeSecretKey(.init(secret: secret, kmsKeyID: "k"), rewrappedKeys: [move], changedAt: time)),
             "19 0173 06414141414141 00 01 016b 00 00 01 0176 0172 01ee 01 \(timeHex)")
         let record = SecretRecord(
-            number: 1, account: .nobody, name: secret.name, suffix: secret.suffix, createdAt: time, changedAt: time, kmsKeyID: "k", hasOwnKey: true,
+            number: 1, account: .nobody, name: secret.name, suffix: secret.suffix, createdAt: time, changedAt: time,
+            kmsKeyID: "k", hasOwnKey: true,
             versions: [])
         var row: [UInt8] = []
         record.encode(to: &row)
@@ -82,7 +85,8 @@ struct KeyFormatTests {
         let secret = SecretBytes.random(count: 32)
         let reference = KeyGeneration(key: id, number: 2).reference
         #expect(reference == "kms/000000000000/00000000-0000-0000-0000-0000000000ab/2")
-        let material = try KeyMaterial(wrapped: try keyring.wrapKeyMaterial(secret, reference: reference), reference: reference, keyring: keyring)
+        let material = try KeyMaterial(
+            wrapped: try keyring.wrapKeyMaterial(secret, reference: reference), reference: reference, keyring: keyring)
         let blob = material.encrypt(SecretBytes(copying: "x".utf8.span.bytes), context: ["k", "v"])
         let salt = Array(blob[58..<74])
         let nonce = Array(blob[74..<86])
@@ -93,8 +97,10 @@ struct KeyFormatTests {
         #expect(blob[103...] == check)
         var data = Array("conclave-aad-v1".utf8)
         for field in ["c", "kms-ciphertext", reference, "k", "v"] { data.write(field, length: .uint32) }
-        let key = KBKDF.derive(key: HMACKey(secret), label: "conclave/v1/kms-ciphertext".utf8.span.bytes, context: salt.span.bytes)
-        let opened = try AESGCM.open(sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: data.span.bytes).withUnsafeBytes { [UInt8]($0) }
+        let key = KBKDF.derive(
+            key: HMACKey(secret), label: "conclave/v1/kms-ciphertext".utf8.span.bytes, context: salt.span.bytes)
+        let opened = try AESGCM.open(sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: data.span.bytes)
+            .withUnsafeBytes { [UInt8]($0) }
         #expect(opened == [0x78])
     }
 }

@@ -76,7 +76,9 @@ struct KeyLifecycleTests {
         let address = SecretAddress(key: SecretKey(account: key.id.account, name: try #require(SecretName("s"))))
         let stored = try store.value(at: address, VersionSelector()).get()
         for material in [nil, try store.material(ofKeyNamed: "alias/k", for: key.id.account)] {
-            #expect(throws: KeyringError.self) { try store.keyring.decrypt(stored.value, for: stored.version.context, under: material) }
+            #expect(throws: KeyringError.self) {
+                try store.keyring.decrypt(stored.value, for: stored.version.context, under: material)
+            }
         }
     }
 
@@ -90,9 +92,13 @@ struct KeyLifecycleTests {
     @Test func `key material is not stored in plaintext`() throws {
         let store = service.store
         let reference = key.newest.reference
-        let row = try store.environment.read { txn in try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) }
+        let row = try store.environment.read { txn in
+            try store.open(store.tables.keyMaterial, key: reference.utf8.span.bytes, in: txn)
+        }
         let wrapped = try #require(row)
-        let material = try store.keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference).withUnsafeBytes { Data($0) }
+        let material = try store.keyring.unwrapKeyMaterial(wrapped.span.bytes, reference: reference).withUnsafeBytes {
+            Data($0)
+        }
         let file = try Data(contentsOf: URL(fileURLWithPath: store.environment.path + "/data.mdb"))
         let found = [Data(reference.utf8), material].map { file.range(of: $0) != nil }
         #expect(found == [true, false])

@@ -4,19 +4,26 @@ internal import Testing
 
 @testable internal import Kubernetes
 
-private func decode<Value: Decodable>(_ type: Value.Type, _ json: String) throws -> Value { try JSONDecoder().decode(type, from: Data(json.utf8)) }
+private func decode<Value: Decodable>(_ type: Value.Type, _ json: String) throws -> Value {
+    try JSONDecoder().decode(type, from: Data(json.utf8))
+}
 
 struct ChartPlanTests {
     @Test func onlyTheReleasesPodHostsHaveOrdinals() throws {
-        let plan = try ChartPlan(#"{"server":"https://api","credentials":"/run","namespace":"n","name":"vault-2","steps":[]}"#)
+        let plan = try ChartPlan(
+            #"{"server":"https://api","credentials":"/run","namespace":"n","name":"vault-2","steps":[]}"#)
         #expect(plan.ordinal(ofHost: "vault-2-4.vault-2-nodes") == 4)
-        for host in ["vault-2-4.example.org", "vault-2-04.vault-2-nodes", "vault-2--1.vault-2-nodes", "vault-4.vault-nodes"] {
+        for host in [
+            "vault-2-4.example.org", "vault-2-04.vault-2-nodes", "vault-2--1.vault-2-nodes", "vault-4.vault-nodes",
+        ] {
             #expect(plan.ordinal(ofHost: host) == nil, "\(host)")
         }
     }
 
     private func plan(region: String, account: String) throws -> ChartPlan {
-        try ChartPlan(#"{"server":"s","credentials":"c","namespace":"n","name":"v","steps":[],"region":"\#(region)","account":"\#(account)"}"#)
+        try ChartPlan(
+            #"{"server":"s","credentials":"c","namespace":"n","name":"v","steps":[],"region":"\#(region)","account":"\#(account)"}"#
+        )
     }
 
     @Test func mismatchedRegionOrAccountIsReported() throws {
@@ -30,13 +37,17 @@ struct ChartPlanTests {
         #expect(account?.description.hasSuffix("this one has 000000000007; leave account empty") == true)
     }
 
-    @Test func aPlanWithAMissingMemberIsRefused() { #expect(throws: CommandFailure.self) { try ChartPlan(#"{"name":"conclave"}"#) } }
+    @Test func aPlanWithAMissingMemberIsRefused() {
+        #expect(throws: CommandFailure.self) { try ChartPlan(#"{"name":"conclave"}"#) }
+    }
 }
 
 struct ReleaseRecordTests {
     @Test func publishingTheCAEndsFoundingInOnePatch() throws {
-        let annotations = #"{"conclave/empty-0":"true","conclave/founding":"allowed","conclave/step-pods":"ab","other":"x"}"#
-        let record = try decode(ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7","annotations":\#(annotations)}}"#)
+        let annotations =
+            #"{"conclave/empty-0":"true","conclave/founding":"allowed","conclave/step-pods":"ab","other":"x"}"#
+        let record = try decode(
+            ReleaseRecord.self, #"{"metadata":{"resourceVersion":"7","annotations":\#(annotations)}}"#)
         #expect(record.allowsClusterCreation && record.hasReportedEmptyVolume(0) && !record.hasReportedEmptyVolume(1))
         #expect(record.clearingSteps().metadata.annotations == ["conclave/step-pods": nil])
         let encoder = JSONEncoder()
@@ -47,7 +58,8 @@ struct ReleaseRecordTests {
     }
 
     @Test func aKnownClusterForbidsFounding() throws {
-        let json = #"{"metadata":{"resourceVersion":"7","annotations":{"conclave/founding":"allowed"}},"data":{"ca.pem":"PEM"}}"#
+        let json =
+            #"{"metadata":{"resourceVersion":"7","annotations":{"conclave/founding":"allowed"}},"data":{"ca.pem":"PEM"}}"#
         #expect(try !decode(ReleaseRecord.self, json).allowsClusterCreation)
     }
 
@@ -65,7 +77,8 @@ struct ScaleDownTests {
 
     @Test(arguments: [(3, "3", 3), (1, "3", nil), (5, "3", nil), (0, "0", nil)] as [(Int, String, Int?)])
     func onlyTheChartSetsTheCount(replicas: Int, annotation: String, count: Int?) throws {
-        let json = #"{"metadata":{"annotations":{"conclave/nodes":"\#(annotation)"}},"spec":{"replicas":\#(replicas),"template":{"metadata":{}}}}"#
+        let json =
+            #"{"metadata":{"annotations":{"conclave/nodes":"\#(annotation)"}},"spec":{"replicas":\#(replicas),"template":{"metadata":{}}}}"#
         #expect(try decode(StatefulSet.self, json).nodeCount == count)
     }
 
@@ -83,6 +96,8 @@ struct ScaleDownTests {
 
     @Test func removesANodeOnlyIfTheRestHaveAQuorum() throws {
         #expect(try ScaleDown.nextToRemove(of: members(5, down: [0]), nodeCount: 3, leader: 3) == 4)
-        #expect(throws: CommandFailure.self) { try ScaleDown.nextToRemove(of: members(5, down: [0, 1]), nodeCount: 3, leader: 3) }
+        #expect(throws: CommandFailure.self) {
+            try ScaleDown.nextToRemove(of: members(5, down: [0, 1]), nodeCount: 3, leader: 3)
+        }
     }
 }

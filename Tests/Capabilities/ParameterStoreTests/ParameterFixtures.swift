@@ -7,7 +7,9 @@ import Keyring
 @testable import StateSupport
 
 extension ParameterID {
-    static func of(_ name: String) throws -> ParameterID { ParameterID(account: StoreFixture.account, name: try ParameterName(name)) }
+    static func of(_ name: String) throws -> ParameterID {
+        ParameterID(account: StoreFixture.account, name: try ParameterName(name))
+    }
 }
 
 extension ParameterSettings {
@@ -22,21 +24,29 @@ extension Outcome {
 
 extension StoreFixture {
     @discardableResult
-    func change(_ command: ParameterCommand, at time: Timestamp? = nil) throws -> Outcome { try apply(.parameters(command), at: time) }
+    func change(_ command: ParameterCommand, at time: Timestamp? = nil) throws -> Outcome {
+        try apply(.parameters(command), at: time)
+    }
 
     func parameter(_ name: String) throws -> ParameterRecord? { try store.parameter(.of(name)) }
 
     /// Puts a parameter as a proposer with up-to-date state would. `edit` can alter the command first.
     @discardableResult
-    func write(_ name: String, _ text: String = "v", by keyring: Keyring? = nil, _ edit: (inout ParameterCommand.Put) -> Void = { _ in }) throws
+    func write(
+        _ name: String, _ text: String = "v", by keyring: Keyring? = nil,
+        _ edit: (inout ParameterCommand.Put) -> Void = { _ in }
+    ) throws
         -> Outcome
     {
         let id = try ParameterID.of(name)
         let time = now
         let former = try parameter(name)?.current.settings
-        let value = ParameterValue(encrypting: SecretBytes(utf8: text), for: id.arn(in: store.scope), at: time, under: nil, keyring ?? store.keyring)
+        let value = ParameterValue(
+            encrypting: SecretBytes(utf8: text), for: id.arn(in: store.scope), at: time, under: nil,
+            keyring ?? store.keyring)
         var put = ParameterCommand.Put(
-            id: id, overwrites: true, previousSettings: former, settings: former ?? .plain, value: value, author: "ann", description: nil, policies: nil,
+            id: id, overwrites: true, previousSettings: former, settings: former ?? .plain, value: value, author: "ann",
+            description: nil, policies: nil,
             tags: [])
         edit(&put)
         return try change(.put(put), at: time)
@@ -47,7 +57,9 @@ extension StoreFixture {
         guard let record = try parameter(name) else { return [] }
         return try store.environment.read { txn in
             try record.versions.compactMap { number in
-                try store.version(number, of: record, in: txn)?.plaintext(of: record.id.arn(in: store.scope), under: nil, store.keyring).revealed
+                try store.version(number, of: record, in: txn)?.plaintext(
+                    of: record.id.arn(in: store.scope), under: nil, store.keyring
+                ).revealed
             }
         }
     }

@@ -23,15 +23,19 @@ struct ParameterRuleTests {
         #expect(try fixture.change(.label(.of("a"), version: 1, ["x"])) == .refused(.versionNotFound(1)))
         try fixture.change(.label(.of("a"), version: 2, ["x"]))
         #expect(try fixture.write("a") == .refused(.oldestVersionHasLabel(2)))
-        #expect(try fixture.change(.label(.of("a"), version: nil, ["x", "y"])) == .answered(.labelled(version: 101, .string, from: [2, nil])))
+        #expect(
+            try fixture.change(.label(.of("a"), version: nil, ["x", "y"]))
+                == .answered(.labelled(version: 101, .string, from: [2, nil])))
         #expect(try fixture.write("a") == .answered(.version(102)))
     }
 
     @Test func `a write validated against outdated settings is refused`() throws {
         try fixture.write("a") { $0.settings.allowedPattern = "v" }
-        #expect(try fixture.write("a") { 
-        $0.previousSettings = .plain
-        $0.settings = .plain } == .refused(.outdated))
+        #expect(
+            try fixture.write("a") {
+                $0.previousSettings = .plain
+                $0.settings = .plain
+            } == .refused(.outdated))
         #expect(try fixture.write("a") { $0.previousSettings = nil } == .refused(.outdated))
         #expect(try fixture.write("a") { $0.overwrites = false } == .refused(.alreadyExists))
         #expect(try fixture.write("b") { $0.previousSettings = .plain } == .refused(.outdated))
@@ -43,7 +47,10 @@ struct ParameterRuleTests {
         let tags = [Tag(key: TagKey("team"), value: "blue")]
         func delete(knowing tags: [State.Tag]) throws -> Outcome {
             let permit = Permit(accounts: [], resourceFingerprint: Digest(tagsOfParameters: [tags]))
-            return try fixture.apply(Mutation(account: id.account, at: fixture.now, keyTerm: 1, permit: permit, command: .parameters(.delete([id]))))
+            return try fixture.apply(
+                Mutation(
+                    account: id.account, at: fixture.now, keyTerm: 1, permit: permit,
+                    command: .parameters(.delete([id]))))
         }
         try fixture.write("a") { $0.tags = tags }
         #expect(try delete(knowing: []) == .failed(.accessChanged))
@@ -53,13 +60,18 @@ struct ParameterRuleTests {
     @Test func `a deletion leaves only removal records for watchers, and updates the counts`() throws {
         try fixture.write("a")
         try fixture.write("b")
-        try fixture.write("a") { 
-        $0.settings = .advanced
-        $0.policies = [ParameterPolicy(rule: .noChangeNotification(after: day))] }
+        try fixture.write("a") {
+            $0.settings = .advanced
+            $0.policies = [ParameterPolicy(rule: .noChangeNotification(after: day))]
+        }
         #expect(try counts() == ParameterCounts(standard: 1, advanced: 1))
-        #expect(try fixture.change(.delete([.of("a"), .of("b"), .of("c")])) == .answered(.deleted([.string, .string, nil])))
+        #expect(
+            try fixture.change(.delete([.of("a"), .of("b"), .of("c")])) == .answered(.deleted([.string, .string, nil])))
         #expect(try counts() == ParameterCounts())
-        #expect(try ["parameters", "parameterVersions", "parameterPolicies", "parameterRemovals"].map(fixture.rowCount) == [0, 0, 0, 3])
+        #expect(
+            try ["parameters", "parameterVersions", "parameterPolicies", "parameterRemovals"].map(fixture.rowCount) == [
+                0, 0, 0, 3,
+            ])
         let later = fixture.now.adding(days: 2)
         for (account, command) in try PolicyEnforcer.commands(in: fixture.store, at: later, prunesRemovals: true) {
             try fixture.apply(command, account: account, at: later)
@@ -74,11 +86,16 @@ struct ParameterRuleTests {
             .expiration(start.adding(days: 9)), .expirationNotification(before: day), .noChangeNotification(after: day),
         ]
         func finished() throws -> [Bool]? { try fixture.parameter("a")?.current.policies.map(\.isFinished) }
-        func due(at time: Timestamp) throws -> Int { try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count }
-        func findings(at time: Timestamp) throws -> [String] { try ParameterFindings(store: fixture.store, now: time).all().map(\.code) }
-        try fixture.write("a") { 
-        $0.settings = .advanced
-        $0.policies = rules.map { ParameterPolicy(rule: $0) } }
+        func due(at time: Timestamp) throws -> Int {
+            try PolicyEnforcer.commands(in: fixture.store, at: time, prunesRemovals: false).count
+        }
+        func findings(at time: Timestamp) throws -> [String] {
+            try ParameterFindings(store: fixture.store, now: time).all().map(\.code)
+        }
+        try fixture.write("a") {
+            $0.settings = .advanced
+            $0.policies = rules.map { ParameterPolicy(rule: $0) }
+        }
         #expect(try due(at: start) == 0 && findings(at: start) == [])
 
         let late = start.adding(days: 9).adding(milliseconds: -1)
@@ -94,7 +111,9 @@ struct ParameterRuleTests {
     }
 
     @Test func `key rotation rewraps every version, including a late write under old keys`() throws {
-        let path = FileManager.default.temporaryDirectory.appendingPathComponent("keyring-" + Keyring.randomIdentifier()).path
+        let path = FileManager.default.temporaryDirectory.appendingPathComponent(
+            "keyring-" + Keyring.randomIdentifier()
+        ).path
         defer { try? FileManager.default.removeItem(atPath: path) }
         let oldKeys = fixture.store.keyring.copy()
         try fixture.createClusterWithSealedKey()

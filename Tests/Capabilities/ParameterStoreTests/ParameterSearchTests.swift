@@ -12,13 +12,18 @@ struct ParameterSearchTests {
 
     /// Returns the entries of each three-entry page, with folders and their counts first.
     private func pages(
-        prefix: String = "/", text: String = "", hasFolders: Bool = true, reach: [String] = [""], where isVisible: ((ParameterRecord) -> Bool)? = nil
+        prefix: String = "/", text: String = "", hasFolders: Bool = true, reach: [String] = [""],
+        where isVisible: ((ParameterRecord) -> Bool)? = nil
     ) throws -> [[String]] {
         var pages: [[String]] = []
         var cursor: String? = nil
         repeat {
-            var search = ParameterSearch(in: StoreFixture.account, prefix: prefix, text: text, groupsByFolder: hasFolders, limit: 3, from: cursor)
-            while !search.isDone { try search.step(within: Set(reach.map { Array($0.utf8) }), of: fixture.store, where: isVisible) }
+            var search = ParameterSearch(
+                in: StoreFixture.account, prefix: prefix, text: text, groupsByFolder: hasFolders, limit: 3, from: cursor
+            )
+            while !search.isDone {
+                try search.step(within: Set(reach.map { Array($0.utf8) }), of: fixture.store, where: isVisible)
+            }
             pages.append(search.folders.map { "\($0.name) \($0.count)" } + search.records.map(\.id.name.path))
             cursor = search.cursor
         } while cursor != nil

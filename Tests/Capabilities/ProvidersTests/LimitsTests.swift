@@ -58,8 +58,12 @@ struct LimitsTests {
     @Test("a failed fetch and a full queue are reported to the caller")
     func failures() async {
         let failure = ProviderFailure(.unreachable, "down")
-        await #expect(throws: failure) { try await FetchPacer().runOrJoin(for: "a") { () throws(ProviderFailure) in throw failure } }
-        let full = await #expect(throws: ProviderFailure.self) { try await FetchPacer(waitingCountMax: 0).runOrJoin(for: "a") {} }
+        await #expect(throws: failure) {
+            try await FetchPacer().runOrJoin(for: "a") { () throws(ProviderFailure) in throw failure }
+        }
+        let full = await #expect(throws: ProviderFailure.self) {
+            try await FetchPacer(waitingCountMax: 0).runOrJoin(for: "a") {}
+        }
         #expect(full?.kind == .busy)
     }
 }

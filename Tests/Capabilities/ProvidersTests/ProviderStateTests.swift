@@ -42,7 +42,9 @@ struct ProviderStateTests {
         #expect(try apply(.attempted("i", basis: try record.revision, failure: "down")) == .done)
         let failed = try record
         #expect(failed.published == old && failed.isDue(at: fetchedAt))
-        #expect(!failed.isStale(at: fetchedAt.adding(milliseconds: 899_999)) && failed.isStale(at: fetchedAt.adding(milliseconds: 900_000)))
+        #expect(
+            !failed.isStale(at: fetchedAt.adding(milliseconds: 899_999))
+                && failed.isStale(at: fetchedAt.adding(milliseconds: 900_000)))
     }
 
     @Test("a full list refuses new issuers but accepts rule changes")
@@ -60,10 +62,14 @@ struct ProviderStateTests {
             bytes.write(value)
             return bytes
         }
-        let rule = ProviderRule(issuer: "u", hosts: ["h"], authorities: "a", tokenFile: "t", keysURL: "k", refreshSeconds: 60, isImplied: true)
+        let rule = ProviderRule(
+            issuer: "u", hosts: ["h"], authorities: "a", tokenFile: "t", keysURL: "k", refreshSeconds: 60,
+            isImplied: true)
         let published = PublishedDocuments(discovery: "d", keySet: "s")
         let basis = number(UInt64(7))
-        let ruleBytes: [[UInt8]] = [[1, 1, 0x75, 1, 1, 0x68, 1, 1, 0x61, 1, 1, 0x74, 1, 1, 0x6B], number(Int64(60)), [1]]
+        let ruleBytes: [[UInt8]] = [
+            [1, 1, 0x75, 1, 1, 0x68, 1, 1, 0x61, 1, 1, 0x74, 1, 1, 0x6B], number(Int64(60)), [1],
+        ]
         let cases: [(ProviderCommand, [[UInt8]])] = [
             (.allow("i", rule, nil), [[35, 1, 1, 0x69]] + ruleBytes + [[0]]),
             (.remove("i"), [[35, 2, 1, 0x69]]),
@@ -75,7 +81,9 @@ struct ProviderStateTests {
             command.write(to: &bytes)
             #expect(bytes == Array(parts.joined()))
             let rest = Array(bytes.dropFirst())
-            let read = try ByteReader.decode(rest.span.bytes) { reader throws(DecodingFailure) in try ProviderCommand(tag: 35, from: &reader) }
+            let read = try ByteReader.decode(rest.span.bytes) { reader throws(DecodingFailure) in
+                try ProviderCommand(tag: 35, from: &reader)
+            }
             #expect(read == command)
         }
         var row: [UInt8] = []

@@ -11,11 +11,15 @@ import Testing
 @Suite("Runners polling for work", .timeLimit(.minutes(5)))
 struct ReceiveInvocationsTests {
     private func receive(_ service: TestService, from client: ClientPresence) async throws -> TestAnswer {
-        try await service.begin(target: "Conclave.ReceiveInvocations", of: "conclave", ["ReceiptId": newToken()], from: client).get()
+        try await service.begin(
+            target: "Conclave.ReceiveInvocations", of: "conclave", ["ReceiptId": newToken()], from: client
+        ).get()
     }
 
     private func claimCount(_ service: TestService) async throws -> Int {
-        await withCheckedContinuation { continuation in service.log.applier.whenEverythingIsVisible { continuation.resume() } }
+        await withCheckedContinuation { continuation in
+            service.log.applier.whenEverythingIsVisible { continuation.resume() }
+        }
         return try service.store.claimedInvocations(of: try #require(AccountID(TestService.account))).count
     }
 
@@ -29,7 +33,8 @@ struct ReceiveInvocationsTests {
         ]
         let made = try await service.lambda("/2015-03-31/functions", function)
         try #require(made.status == 201, "\(made.body)")
-        let invoked = try await service.lambda("/2015-03-31/functions/f/invocations", [:], headers: [("x-amz-invocation-type", "Event")])
+        let invoked = try await service.lambda(
+            "/2015-03-31/functions/f/invocations", [:], headers: [("x-amz-invocation-type", "Event")])
         try #require(invoked.status == 202, "\(invoked.body)")
 
         let gone = ClientPresence()

@@ -25,8 +25,12 @@ struct RotationFindingsTests {
         try fixture.apply(.rotation(.of(name), .rotate(function: Self.function, RotationRules(days: 1), begin)))
     }
 
-    private func poll(after seconds: Int = 0) throws -> [Finding] { try monitor.findings(at: fixture.now, start + .seconds(seconds)) }
-    private func readCount() throws -> Int { try fixture.store.withIndex(RotationGroup.self) { index, _ in index.readCount } }
+    private func poll(after seconds: Int = 0) throws -> [Finding] {
+        try monitor.findings(at: fixture.now, start + .seconds(seconds))
+    }
+    private func readCount() throws -> Int {
+        try fixture.store.withIndex(RotationGroup.self) { index, _ in index.readCount }
+    }
 
     @discardableResult
     private func claim(_ name: String) throws -> InvocationKey {
@@ -38,10 +42,14 @@ struct RotationFindingsTests {
     }
 
     private func fail(_ name: String) throws {
-        try fixture.apply(.function(.complete(try claim(name), nonce: 7, secret: nil, InvocationResult(isError: true, text: "quoted"))))
+        try fixture.apply(
+            .function(
+                .complete(try claim(name), nonce: 7, secret: nil, InvocationResult(isError: true, text: "quoted"))))
     }
 
-    @Test(arguments: [30, 300]) func `a poll reads only changed rows, however many rotations there are`(count: Int) throws {
+    @Test(arguments: [30, 300]) func `a poll reads only changed rows, however many rotations there are`(count: Int)
+        throws
+    {
         for number in 0..<count { try add("s\(number)") }
         #expect(try poll().isEmpty && readCount() == count)
 

@@ -25,7 +25,9 @@ struct RotationTests {
     }
 
     private func apply(_ command: RotationCommand) throws { try fixture.apply(.rotation(.of("s"), command)) }
-    private func report() throws -> RotationReport { try fixture.store.rotationReport(of: try #require(try fixture.record("s"))) }
+    private func report() throws -> RotationReport {
+        try fixture.store.rotationReport(of: try #require(try fixture.record("s")))
+    }
     private func kinds() throws -> [RotationEvent.Kind] { try report().rotation.events.map(\.kind) }
     private func due() throws -> [Command] { try fixture.store.dueCommands(by: fixture.now, limit: 10).map(\.command) }
 
@@ -38,12 +40,16 @@ struct RotationTests {
     private func claim(nonce: UInt64 = 7) throws {
         guard let key = try report().rotation.invocation else { return }
         try fixture.apply(
-            .function(.claim(key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"), until: fixture.now.adding(milliseconds: 60_000))))
+            .function(
+                .claim(
+                    key, InvocationClaim(nonce: nonce, receipt: "", runner: "r"),
+                    until: fixture.now.adding(milliseconds: 60_000))))
     }
 
     private func complete(isError: Bool = false) throws {
         guard let key = try report().rotation.invocation else { return }
-        try fixture.apply(.function(.complete(key, nonce: 7, secret: nil, InvocationResult(isError: isError, text: ""))))
+        try fixture.apply(
+            .function(.complete(key, nonce: 7, secret: nil, InvocationResult(isError: isError, text: ""))))
     }
 
     /// Performs the next step as a correct rotation function would.
@@ -83,7 +89,9 @@ struct RotationTests {
 
     @Test func `secrets are spread over the first half of their window`() throws {
         let rotation = try report().rotation
-        let hours = (UInt64(1)...120).compactMap { rotation.dueAt(secret: $0) }.map { $0.millisecondsSince1970 / 3_600_000 % 24 }
+        let hours = (UInt64(1)...120).compactMap { rotation.dueAt(secret: $0) }.map {
+            $0.millisecondsSince1970 / 3_600_000 % 24
+        }
         let counts = Dictionary(grouping: hours) { $0 }.mapValues(\.count)
         #expect(counts.keys.sorted() == Array(0..<12) && counts.values.allSatisfy((8...12).contains))
     }
@@ -143,7 +151,9 @@ struct RotationTests {
     }
 
     @Test func `a rotation that stalls or is abandoned after setSecret counts as failing`() throws {
-        func failing(inDays days: Int) throws -> Int { try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failing }
+        func failing(inDays days: Int) throws -> Int {
+            try fixture.store.rotationProblemCounts(at: fixture.now.adding(days: days)).failing
+        }
         try applyDue(at: fixture.now.adding(days: 2))
         for _ in 0..<2 { try step() }
         #expect(try [0, 1].map(failing) == [0, 1])
@@ -154,7 +164,9 @@ struct RotationTests {
     @Test func `code is deleted once no function uses it`() throws {
         let kept = CodeID(partCount: 1, at: fixture.now)
         let left = CodeID(partCount: 2, at: fixture.now)
-        func put(_ id: CodeID) -> Command { .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: []))) }
+        func put(_ id: CodeID) -> Command {
+            .function(.put(name: "f", known: nil, StoredFunction(revision: VersionID("1"), code: id, content: [])))
+        }
         for id in [kept, left] { try fixture.apply(.function(.putCode(id, part: 0, [1]))) }
         #expect(try fixture.apply(put(left)).failure == .rotation(.codeIncomplete))
         fixture.now = kept.deadline
@@ -173,7 +185,9 @@ struct RotationTests {
             case 2: try apply(.test(function: Self.function, copy: .of("c\(number)", "v", in: "s")))
             case 3: try apply([.cancel, .retry, .abandon][number % 3])
             case 4: _ = try fixture.put("s", "p\(number)", stages: random.chance(50) ? nil : ["AWSPENDING"])
-            case 5: try fixture.apply(random.chance(20) ? .deleteSecret(.of("s"), .afterWindow(days: 7)) : .restoreSecret(.of("s")))
+            case 5:
+                try fixture.apply(
+                    random.chance(20) ? .deleteSecret(.of("s"), .afterWindow(days: 7)) : .restoreSecret(.of("s")))
             case 6: try claim()
             case 7: try complete(isError: true)
             case 8, 9: try applyDue(at: fixture.now.adding(days: 1))
@@ -187,7 +201,8 @@ struct RotationTests {
         }
         try fixture.apply(.deleteSecret(.of("s"), .immediately))
         try applyDue(at: fixture.now.adding(days: 1))
-        #expect(try ["rotations", "invocations", "alarms", "values", "versions"].map(fixture.rowCount) == [0, 0, 0, 0, 0])
+        #expect(
+            try ["rotations", "invocations", "alarms", "values", "versions"].map(fixture.rowCount) == [0, 0, 0, 0, 0])
     }
 
     @Test func `a restored state starts no rotation until it is resumed`() throws {
@@ -238,10 +253,12 @@ struct RotationTests {
         let copy = NewVersion.of("c", "v", in: "s")
         let rotations: [RotationCommand] = [
             .rotate(function: "f", RotationRules(days: 1, expression: "e", duration: "d"), .now(token: token)),
-            .rotate(function: "f", nil, .later(copy: copy)), .test(function: "f", copy: copy), .cancel, .retry, .abandon, .wake(token: token),
+            .rotate(function: "f", nil, .later(copy: copy)), .test(function: "f", copy: copy), .cancel, .retry,
+            .abandon, .wake(token: token),
         ]
         let functions: [FunctionCommand] = [
-            .putCode(code, part: 1, [9]), .dropUpload(code), .put(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
+            .putCode(code, part: 1, [9]), .dropUpload(code),
+            .put(name: "f", known: token, StoredFunction(revision: token, code: code, content: [8])),
             .invoke(function: "f", number: 3, payload: "{}", isAwaited: true), .expire(key), .forget(key),
             .claim(key, InvocationClaim(nonce: 4, receipt: "a", runner: "b"), until: StoreFixture.start),
             .complete(key, nonce: 4, secret: SecretName("s"), InvocationResult(isError: true, text: "t", log: "l")),

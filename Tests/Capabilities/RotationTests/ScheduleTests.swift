@@ -117,9 +117,13 @@ struct ScheduleTests {
         cron(0 0,6 * * ? *)         | 7h  | must not extend
         """
 
-    private func cells(_ row: Substring) -> [String] { row.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) } }
+    private func cells(_ row: Substring) -> [String] {
+        row.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
+    }
 
-    private func text(_ time: Timestamp) -> String { Date(timeIntervalSince1970: Double(time.millisecondsSince1970 / 1_000)).ISO8601Format() }
+    private func text(_ time: Timestamp) -> String {
+        Date(timeIntervalSince1970: Double(time.millisecondsSince1970 / 1_000)).ISO8601Format()
+    }
 
     @Test(arguments: windows.split(separator: "\n"))
     func `a schedule yields the expected next three windows`(_ row: Substring) throws {
@@ -131,12 +135,16 @@ struct ScheduleTests {
     @Test(arguments: refusals.split(separator: "\n"))
     func `an invalid schedule is refused with a reason`(_ row: Substring) {
         let cells = cells(row)
-        let error = #expect(throws: ScheduleError.self) { try RotationSchedule(RotationRules(expression: cells[0], duration: cells[1].nonEmpty)) }
+        let error = #expect(throws: ScheduleError.self) {
+            try RotationSchedule(RotationRules(expression: cells[0], duration: cells[1].nonEmpty))
+        }
         #expect(error?.reason.contains(cells[2]) == true)
     }
 
     @Test func `a window ends with its day, its hour or its duration`() throws {
-        func end(_ rules: RotationRules) throws -> String { text(try RotationSchedule(rules).window(after: Self.start).upperBound) }
+        func end(_ rules: RotationRules) throws -> String {
+            text(try RotationSchedule(rules).window(after: Self.start).upperBound)
+        }
         #expect(try end(RotationRules(days: 2)) == "2028-01-01T23:59:59Z")
         #expect(try end(RotationRules(days: 2, duration: "3h")) == "2028-01-01T02:59:59Z")
         #expect(try end(RotationRules(expression: "rate(4 hours)")) == "2027-12-30T12:59:59Z")

@@ -10,7 +10,10 @@ struct ValueMaskTests {
         ["correct horse", "near 'rect hor...'", "near '***...'"],
         ["abcdefg'hijklmn", #"SET 'abcdefg\'hijklmn'"#, "SET '***'"],
         ["my_secret", "secretsmanager:CreateSecret is refused", "secretsmanager:CreateSecret is refused"],
-        [#"{"host":"db.example","password":"pw!","more":[{"pin":4711}]}"#, "db.example refuses pw! and 4711", "db.example refuses *** and ***"],
+        [
+            #"{"host":"db.example","password":"pw!","more":[{"pin":4711}]}"#, "db.example refuses pw! and 4711",
+            "db.example refuses *** and ***",
+        ],
         [#"{"password":""}"#, "nothing", "nothing"],
     ])
     func `secret values are masked in error text`(_ row: [String]) {

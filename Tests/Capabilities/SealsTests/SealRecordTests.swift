@@ -22,14 +22,17 @@ struct SealRecordTests {
         let sealBytes = Array("\u{4}file\u{4}file\u{0}\u{1}\u{7}".utf8)
         let number: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 1]
         let cases: [(SealCommand, [[UInt8]])] = [
-            (.addShared(seal), [[2], sealBytes]), (.setOwn(one, [seal]), [[1], number, [1], sealBytes]), (.removeShared(name: "x"), [[3, 1, 0x78]]),
+            (.addShared(seal), [[2], sealBytes]), (.setOwn(one, [seal]), [[1], number, [1], sealBytes]),
+            (.removeShared(name: "x"), [[3, 1, 0x78]]),
             (.close(number: 1), [[4], number]),
         ]
         var record = SealRecord()
         for (command, expected) in cases {
             var written: [UInt8] = []
             written.write(command)
-            let read = try ByteReader.decode(written.span.bytes) { reader throws(DecodingFailure) in try reader.sealCommand() }
+            let read = try ByteReader.decode(written.span.bytes) { reader throws(DecodingFailure) in
+                try reader.sealCommand()
+            }
             #expect(written == Array(expected.joined()) && read == command)
             record = try record.applying(by: command, nodes: [one])
         }
@@ -41,7 +44,8 @@ struct SealRecordTests {
 
     @Test("a node's last seal cannot be removed, in either order of removals")
     func lastSeal() throws {
-        let record = try SealRecord().applying(by: .addShared(seal), nodes: [one]).applying(by: .setOwn(one, [seal]), nodes: [one])
+        let record = try SealRecord().applying(by: .addShared(seal), nodes: [one]).applying(
+            by: .setOwn(one, [seal]), nodes: [one])
         let removals: [SealCommand] = [.setOwn(one, []), .removeShared(name: "file")]
         for (first, second) in zip(removals, removals.reversed()) {
             let between = try record.applying(by: first, nodes: [one])

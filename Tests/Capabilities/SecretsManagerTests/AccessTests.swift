@@ -6,23 +6,33 @@ import Testing
 struct AccessTests {
     /// Every operation on a secret, with its input other than `SecretId`.
     static let operations: [(name: String, members: [String: any Sendable])] = [
-        ("AssociateCrossAccountReplica", ["CrossAccountReplicaARN": "arn:aws:secretsmanager:us-east-1:210987654321:secret:r-abcdef"]),
+        (
+            "AssociateCrossAccountReplica",
+            ["CrossAccountReplicaARN": "arn:aws:secretsmanager:us-east-1:210987654321:secret:r-abcdef"]
+        ),
         ("CancelRotateSecret", [:]), ("DeleteResourcePolicy", [:]), ("DeleteSecret", [:]), ("DescribeSecret", [:]),
-        ("DisassociateCrossAccountReplica", ["CrossAccountReplicaARN": "arn:aws:secretsmanager:us-east-1:210987654321:secret:r-abcdef"]),
-        ("GetResourcePolicy", [:]), ("GetSecretValue", [:]), ("ListResourcePolicies", [:]), ("ListSecretVersionIds", [:]),
+        (
+            "DisassociateCrossAccountReplica",
+            ["CrossAccountReplicaARN": "arn:aws:secretsmanager:us-east-1:210987654321:secret:r-abcdef"]
+        ),
+        ("GetResourcePolicy", [:]), ("GetSecretValue", [:]), ("ListResourcePolicies", [:]),
+        ("ListSecretVersionIds", [:]),
         ("PutResourcePolicy", ["ResourcePolicy": ResourcePolicyTests.plain]),
         ("PutSecretValue", ["SecretString": "v", "ClientRequestToken": "00000000-0000-0000-0000-000000000001"]),
         ("RemoveRegionsFromReplication", ["RemoveReplicaRegions": ["eu-west-1"]]),
         ("ReplicateSecretToRegions", ["AddReplicaRegions": [["Region": "eu-west-1"]]]), ("RestoreSecret", [:]),
-        ("RotateSecret", ["ClientRequestToken": "00000000-0000-0000-0000-000000000001"]), ("StopReplicationToReplica", [:]),
+        ("RotateSecret", ["ClientRequestToken": "00000000-0000-0000-0000-000000000001"]),
+        ("StopReplicationToReplica", [:]),
         ("TagResource", ["Tags": [["Key": "k", "Value": "v"]]]), ("UntagResource", ["TagKeys": ["k"]]),
         ("UpdateSecret", ["Description": "d", "ClientRequestToken": "00000000-0000-0000-0000-000000000001"]),
-        ("UpdateSecretVersionStage", ["VersionStage": "AWSCURRENT"]), ("ValidateResourcePolicy", ["ResourcePolicy": ResourcePolicyTests.plain]),
+        ("UpdateSecretVersionStage", ["VersionStage": "AWSCURRENT"]),
+        ("ValidateResourcePolicy", ["ResourcePolicy": ResourcePolicyTests.plain]),
     ]
 
     /// The permissions that an operation needs in addition to its own action.
     private static let extraActions = [
-        "AssociateCrossAccountReplica": ["secretsmanager:GetSecretValue"], "ValidateResourcePolicy": ["secretsmanager:PutResourcePolicy"],
+        "AssociateCrossAccountReplica": ["secretsmanager:GetSecretValue"],
+        "ValidateResourcePolicy": ["secretsmanager:PutResourcePolicy"],
     ]
 
     /// A caller, the policies that apply, and the expected refusal.
@@ -43,7 +53,9 @@ struct AccessTests {
         typealias D = Document
         let rest = D.of(D.statement([action], not: true))
         func notAllowedBy(_ kind: String) -> String { "because no \(kind) allows the \(action) action" }
-        func tagged(_ value: String) -> String { D.of(D.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"\#(value)"}}"#)) }
+        func tagged(_ value: String) -> String {
+            D.of(D.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"\#(value)"}}"#))
+        }
         let account = #"{"AWS":"\#(TestService.otherAccount)"}"#
         let user = #"{"AWS":"USER"}"#
         return [
@@ -53,25 +65,35 @@ struct AccessTests {
             AccessScenario(
                 name: "denied", policy: D.of(D.statement(), D.statement("Deny", [action])),
                 refusal: "with an explicit deny in an identity-based policy"),
-            AccessScenario(name: "bounded", policy: D.everything, boundary: rest, refusal: notAllowedBy("permissions boundary")),
+            AccessScenario(
+                name: "bounded", policy: D.everything, boundary: rest, refusal: notAllowedBy("permissions boundary")),
             AccessScenario(name: "in-bounds", policy: D.everything, boundary: D.everything, refusal: nil),
             AccessScenario(name: "session", policy: D.everything, session: D.everything, refusal: nil),
-            AccessScenario(name: "narrow-session", policy: D.everything, session: rest, refusal: notAllowedBy("session policy")),
             AccessScenario(
-                name: "session-denied", policy: D.everything, session: D.of(D.statement(), D.statement("Deny", [action])),
+                name: "narrow-session", policy: D.everything, session: rest, refusal: notAllowedBy("session policy")),
+            AccessScenario(
+                name: "session-denied", policy: D.everything,
+                session: D.of(D.statement(), D.statement("Deny", [action])),
                 refusal: "with an explicit deny in a session policy"),
             AccessScenario(name: "tag", policy: tagged("red"), refusal: nil),
             AccessScenario(name: "other-tag", policy: tagged("blue"), refusal: notAllowedBy("identity-based policy")),
-            AccessScenario(name: "granted-by-secret", resourcePolicy: D.of(D.statement([action] + others, principal: user)), refusal: nil),
             AccessScenario(
-                name: "denied-by-secret", policy: D.everything, resourcePolicy: D.of(D.statement("Deny", [action], principal: #""*""#)),
+                name: "granted-by-secret", resourcePolicy: D.of(D.statement([action] + others, principal: user)),
+                refusal: nil),
+            AccessScenario(
+                name: "denied-by-secret", policy: D.everything,
+                resourcePolicy: D.of(D.statement("Deny", [action], principal: #""*""#)),
                 refusal: "with an explicit deny in a resource-based policy"),
             AccessScenario(
-                name: "both-agree", account: TestService.otherAccount, policy: D.everything, resourcePolicy: D.of(D.statement(principal: account)),
+                name: "both-agree", account: TestService.otherAccount, policy: D.everything,
+                resourcePolicy: D.of(D.statement(principal: account)),
                 refusal: nil),
-            AccessScenario(name: "secret-silent", account: TestService.otherAccount, policy: D.everything, refusal: notAllowedBy("resource-based policy")),
             AccessScenario(
-                name: "caller-without", account: TestService.otherAccount, resourcePolicy: D.of(D.statement(principal: user)),
+                name: "secret-silent", account: TestService.otherAccount, policy: D.everything,
+                refusal: notAllowedBy("resource-based policy")),
+            AccessScenario(
+                name: "caller-without", account: TestService.otherAccount,
+                resourcePolicy: D.of(D.statement(principal: user)),
                 refusal: notAllowedBy("identity-based policy")),
         ]
     }
@@ -93,8 +115,11 @@ struct AccessTests {
                 answer = try await service.call(operation, request, as: credentials.signer, token: credentials.token)
             } else {
                 caller = "arn:aws:iam::\(scenario.account):user/\(scenario.name)"
-                let user = try await service.makeUser(scenario.name, policy: scenario.policy, boundary: scenario.boundary, in: scenario.account)
-                if let policy = scenario.resourcePolicy { try await service.attach(policy.replacing("USER", with: caller), to: arn) }
+                let user = try await service.makeUser(
+                    scenario.name, policy: scenario.policy, boundary: scenario.boundary, in: scenario.account)
+                if let policy = scenario.resourcePolicy {
+                    try await service.attach(policy.replacing("USER", with: caller), to: arn)
+                }
                 answer = try await service.call(operation, request, as: user)
             }
             if let reason = scenario.refusal {
@@ -113,9 +138,11 @@ struct AccessTests {
         ]
         for (number, (operation, members)) in operations.enumerated() {
             let action = "secretsmanager:\(operation)"
-            let allowed = try await service.makeUser("allowed\(number)", policy: Document.of(Document.statement([action])))
+            let allowed = try await service.makeUser(
+                "allowed\(number)", policy: Document.of(Document.statement([action])))
             #expect(try await service.call(operation, members, as: allowed).status == 200)
-            let narrow = try await service.makeUser("narrow\(number)", policy: Document.of(Document.statement([action], on: arn)))
+            let narrow = try await service.makeUser(
+                "narrow\(number)", policy: Document.of(Document.statement([action], on: arn)))
             #expect(
                 try await service.call(operation, members, as: narrow).refusal
                     == .denied(

@@ -23,14 +23,18 @@ struct ConditionKeyTests {
 
     static let rows = [
         Row(operation: "CreateSecret", needed: create, condition: ("StringEquals", "secretsmanager:Name", "new")),
-        Row(operation: "CreateSecret", needed: create, tested: ["Description": "d"], condition: ("StringEquals", "secretsmanager:Description", "d")),
+        Row(
+            operation: "CreateSecret", needed: create, tested: ["Description": "d"],
+            condition: ("StringEquals", "secretsmanager:Description", "d")),
         Row(
             operation: "CreateSecret", needed: create, tested: ["KmsKeyId": "alias/k"],
             condition: ("StringEquals", "secretsmanager:KmsKeyId", "alias/k")),
         Row(
             operation: "CreateSecret", needed: create, tested: ["KmsKeyId": "1234abcd-12ab-34cd-56ef-1234567890ab"],
             condition: ("ArnEquals", "secretsmanager:KmsKeyArn", key)),
-        Row(operation: "CreateSecret", needed: create, tested: ["Type": "t"], condition: ("StringEquals", "secretsmanager:Type", "t")),
+        Row(
+            operation: "CreateSecret", needed: create, tested: ["Type": "t"],
+            condition: ("StringEquals", "secretsmanager:Type", "t")),
         Row(
             operation: "CreateSecret", needed: create, tested: ["AddReplicaRegions": [["Region": "eu-west-1"]]],
             condition: ("ForAnyValue:StringEquals", "secretsmanager:AddReplicaRegions", "eu-west-1")),
@@ -55,7 +59,9 @@ struct ConditionKeyTests {
         Row(
             operation: "UpdateSecret", needed: ["ClientRequestToken": id], tested: ["Type": "t"],
             condition: ("StringEquals", "secretsmanager:Type", "t")),
-        Row(operation: "GetSecretValue", tested: ["VersionId": id], condition: ("StringEquals", "secretsmanager:VersionId", id)),
+        Row(
+            operation: "GetSecretValue", tested: ["VersionId": id],
+            condition: ("StringEquals", "secretsmanager:VersionId", id)),
         Row(
             operation: "GetSecretValue", tested: ["VersionStage": "AWSCURRENT"],
             condition: ("StringEquals", "secretsmanager:VersionStage", "AWSCURRENT")),
@@ -66,7 +72,8 @@ struct ConditionKeyTests {
             operation: "UpdateSecretVersionStage", needed: ["VersionStage": "mine"],
             condition: ("StringEquals", "secretsmanager:VersionStage", "mine")),
         Row(
-            operation: "DeleteSecret", tested: ["RecoveryWindowInDays": 7], condition: ("NumericLessThan", "secretsmanager:RecoveryWindowInDays", "8")),
+            operation: "DeleteSecret", tested: ["RecoveryWindowInDays": 7],
+            condition: ("NumericLessThan", "secretsmanager:RecoveryWindowInDays", "8")),
         Row(
             operation: "DeleteSecret", tested: ["ForceDeleteWithoutRecovery": false],
             condition: ("Bool", "secretsmanager:ForceDeleteWithoutRecovery", "false")),
@@ -74,35 +81,45 @@ struct ConditionKeyTests {
             operation: "RotateSecret", needed: ["ClientRequestToken": id], tested: ["RotationLambdaARN": function],
             condition: ("ArnEquals", "secretsmanager:RotationLambdaARN", function)),
         Row(
-            operation: "RotateSecret", needed: ["ClientRequestToken": id], tested: ["RotationRules": ["AutomaticallyAfterDays": 3]],
+            operation: "RotateSecret", needed: ["ClientRequestToken": id],
+            tested: ["RotationRules": ["AutomaticallyAfterDays": 3]],
             condition: ("Bool", "secretsmanager:ModifyRotationRules", "true")),
         Row(
             operation: "RotateSecret", needed: ["ClientRequestToken": id], tested: ["RotateImmediately": false],
             condition: ("Bool", "secretsmanager:RotateImmediately", "false")),
         Row(
-            operation: "RotateSecret", needed: ["ClientRequestToken": id], tested: ["ExternalSecretRotationRoleArn": role],
+            operation: "RotateSecret", needed: ["ClientRequestToken": id],
+            tested: ["ExternalSecretRotationRoleArn": role],
             condition: ("ArnEquals", "secretsmanager:ExternalSecretRotationRoleArn", role)),
         Row(
             operation: "ReplicateSecretToRegions", needed: ["AddReplicaRegions": [["Region": "eu-west-1"]]],
             condition: ("ForAllValues:StringEquals", "secretsmanager:AddReplicaRegions", "eu-west-1")),
         Row(
             operation: "ReplicateSecretToRegions", needed: ["AddReplicaRegions": [["Region": "eu-west-1"]]],
-            tested: ["ForceOverwriteReplicaSecret": true], condition: ("Bool", "secretsmanager:ForceOverwriteReplicaSecret", "true")),
+            tested: ["ForceOverwriteReplicaSecret": true],
+            condition: ("Bool", "secretsmanager:ForceOverwriteReplicaSecret", "true")),
         Row(
-            operation: "PutResourcePolicy", needed: ["ResourcePolicy": ResourcePolicyTests.plain], tested: ["BlockPublicPolicy": true],
+            operation: "PutResourcePolicy", needed: ["ResourcePolicy": ResourcePolicyTests.plain],
+            tested: ["BlockPublicPolicy": true],
             condition: ("Bool", "secretsmanager:BlockPublicPolicy", "true")),
         Row(
-            operation: "TagResource", needed: ["Tags": [["Key": "Team", "Value": "red"]]], condition: ("StringEquals", "aws:RequestTag/Team", "red")),
+            operation: "TagResource", needed: ["Tags": [["Key": "Team", "Value": "red"]]],
+            condition: ("StringEquals", "aws:RequestTag/Team", "red")),
         Row(
             operation: "TagResource", needed: ["Tags": [["Key": "Team", "Value": "red"]]],
             condition: ("ForAllValues:StringEquals", "aws:TagKeys", "Team")),
-        Row(operation: "UntagResource", needed: ["TagKeys": ["Team"]], condition: ("ForAllValues:StringEquals", "aws:TagKeys", "Team")),
+        Row(
+            operation: "UntagResource", needed: ["TagKeys": ["Team"]],
+            condition: ("ForAllValues:StringEquals", "aws:TagKeys", "Team")),
         // Condition keys that describe the secret itself.
         Row(
             operation: "DescribeSecret",
-            condition: ("ArnLike", "secretsmanager:SecretId", "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-??????")),
+            condition: (
+                "ArnLike", "secretsmanager:SecretId", "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-??????"
+            )),
         Row(operation: "DescribeSecret", condition: ("StringEquals", "secretsmanager:ResourceTag/Owner", "me")),
-        Row(operation: "DescribeSecret", condition: ("StringEquals", "secretsmanager:SecretPrimaryRegion", "us-east-1")),
+        Row(
+            operation: "DescribeSecret", condition: ("StringEquals", "secretsmanager:SecretPrimaryRegion", "us-east-1")),
         Row(operation: "DescribeSecret", condition: ("StringEquals", "secretsmanager:resource/Type", "SomeType")),
         Row(operation: "DescribeSecret", condition: ("StringEquals", "aws:ResourceAccount", "123456789012")),
     ]
@@ -119,12 +136,19 @@ struct ConditionKeyTests {
         }
         let isBool = comparison == "Bool"
         let other = try await user(
-            "other", wanting: isBool ? (value == "true" ? "false" : "true") : comparison.hasPrefix("Numeric") ? "1" : "arn:aws:other:::thing")
+            "other",
+            wanting: isBool
+                ? (value == "true" ? "false" : "true") : comparison.hasPrefix("Numeric") ? "1" : "arn:aws:other:::thing"
+        )
         let matching = try await user("fitting", wanting: value)
-        let subject: [String: any Sendable] = row.operation == "CreateSecret" ? row.needed : row.needed.merging(["SecretId": "s"]) { $1 }
+        let subject: [String: any Sendable] =
+            row.operation == "CreateSecret" ? row.needed : row.needed.merging(["SecretId": "s"]) { $1 }
         let whole = subject.merging(row.tested) { $1 }
         #expect(try await service.call(row.operation, whole, as: other).isDeniedToCaller)
-        if !row.tested.isEmpty { #expect(try await service.call(row.operation, subject, as: matching).refusal.type == "AccessDeniedException") }
+        if !row.tested.isEmpty {
+            #expect(
+                try await service.call(row.operation, subject, as: matching).refusal.type == "AccessDeniedException")
+        }
         #expect(try await service.call(row.operation, whole, as: matching).isDeniedToCaller == false)
     }
 
@@ -137,7 +161,9 @@ struct ConditionKeyTests {
         try await service.create("red", "value", ["Tags": [["Key": "team", "Value": "red"]]])
         try await service.create("blue", "value", ["Tags": [blue, ["Key": "team", "Value": "red"]]])
         #expect(try await service.call("TagResource", ["SecretId": "red", "Tags": [blue]], as: user).status == 200)
-        #expect(try await service.call("GetSecretValue", ["SecretId": "red"], as: user).refusal.type == "AccessDeniedException")
+        #expect(
+            try await service.call("GetSecretValue", ["SecretId": "red"], as: user).refusal.type
+                == "AccessDeniedException")
         #expect(try await service.call("GetSecretValue", ["SecretId": "blue"], as: user).status == 200)
     }
 }

@@ -8,18 +8,27 @@ struct ExistenceTests {
     /// Each policy denies its caller both secrets in ``ids``.
     static let policies = [
         nil, Document.of(Document.statement(on: "arn:aws:secretsmanager:*:*:secret:other-??????")),
-        Document.of(Document.statement(), Document.statement("Deny", ["*"], on: "arn:aws:secretsmanager:*:*:secret:??????-??????")),
         Document.of(
             Document.statement(),
-            Document.statement("Deny", ["*"], if: #"{"ArnLike":{"secretsmanager:SecretId":"arn:aws:secretsmanager:*:*:secret:*"}}"#)),
+            Document.statement("Deny", ["*"], on: "arn:aws:secretsmanager:*:*:secret:??????-??????")),
+        Document.of(
+            Document.statement(),
+            Document.statement(
+                "Deny", ["*"], if: #"{"ArnLike":{"secretsmanager:SecretId":"arn:aws:secretsmanager:*:*:secret:*"}}"#)),
         Document.of(Document.statement(if: #"{"StringEquals":{"aws:ResourceTag/team":"mine"}}"#)),
     ]
 
     /// Pairs of an existing and a missing secret, with names of equal length.
     static let ids = [
         ("hidden", "absent"),
-        ("arn:aws:secretsmanager:us-east-1:123456789012:secret:hidden", "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent"),
-        ("arn:aws:secretsmanager:us-east-1:123456789012:secret:hidden-zzzzzz", "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent-zzzzzz"),
+        (
+            "arn:aws:secretsmanager:us-east-1:123456789012:secret:hidden",
+            "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent"
+        ),
+        (
+            "arn:aws:secretsmanager:us-east-1:123456789012:secret:hidden-zzzzzz",
+            "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent-zzzzzz"
+        ),
     ]
 
     @Test(arguments: policies.indices)
@@ -33,7 +42,9 @@ struct ExistenceTests {
                     try await service.call(operation, members.merging(["SecretId": id]) { $1 }, as: user)
                 }
                 #expect(answers[0].refusal.type == "AccessDeniedException", "\(operation) of \(present)")
-                #expect(answers[0].body.split(separator: "hidden") == answers[1].body.split(separator: "absent"), "\(operation)")
+                #expect(
+                    answers[0].body.split(separator: "hidden") == answers[1].body.split(separator: "absent"),
+                    "\(operation)")
             }
         }
         let reading = Document.statement(["secretsmanager:BatchGetSecretValue"])
@@ -49,7 +60,9 @@ struct ExistenceTests {
         try await service.create("hidden")
         try await service.attach(Document.of(Document.statement("Deny", principal: #""*""#)), to: "hidden")
         let user = try await service.makeUser("u")
-        let answers = try await ["hidden", "absent"].asyncMap { try await service.call("GetSecretValue", ["SecretId": $0], as: user) }
+        let answers = try await ["hidden", "absent"].asyncMap {
+            try await service.call("GetSecretValue", ["SecretId": $0], as: user)
+        }
         #expect(answers[0].refusal.type == "AccessDeniedException")
         #expect(answers[0].body.split(separator: "hidden") == answers[1].body.split(separator: "absent"))
     }
@@ -60,7 +73,9 @@ struct ExistenceTests {
         try await service.create("hidden")
         let user = try await service.makeUser("u", policy: Document.everything, in: TestService.otherAccount)
         for (present, missing) in Self.ids.dropFirst() {
-            let answers = try await [present, missing].asyncMap { try await service.call("DescribeSecret", ["SecretId": $0], as: user) }
+            let answers = try await [present, missing].asyncMap {
+                try await service.call("DescribeSecret", ["SecretId": $0], as: user)
+            }
             #expect(answers[0].refusal.type == "AccessDeniedException")
             #expect(answers[0].body.split(separator: "hidden") == answers[1].body.split(separator: "absent"))
         }
@@ -69,11 +84,18 @@ struct ExistenceTests {
     @Test func `a caller who may access a secret learns that it is missing`() async throws {
         let service = try TestService()
         let user = try await service.makeUser(
-            "u", policy: Document.of(Document.statement(on: "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent-??????")))
-        for id in Self.ids.map(\.1) { #expect(try await service.call("DescribeSecret", ["SecretId": id], as: user).refusal == .notFound) }
+            "u",
+            policy: Document.of(
+                Document.statement(on: "arn:aws:secretsmanager:us-east-1:123456789012:secret:absent-??????")))
+        for id in Self.ids.map(\.1) {
+            #expect(try await service.call("DescribeSecret", ["SecretId": id], as: user).refusal == .notFound)
+        }
         let elsewhere = "arn:aws:secretsmanager:eu-west-1:123456789012:secret:absent-abcdef"
-        #expect(try await service.call("DescribeSecret", ["SecretId": elsewhere], as: user).refusal.type == "AccessDeniedException")
-        let gone = try await service.call("DeleteSecret", ["SecretId": "absent", "ForceDeleteWithoutRecovery": true], as: user)
+        #expect(
+            try await service.call("DescribeSecret", ["SecretId": elsewhere], as: user).refusal.type
+                == "AccessDeniedException")
+        let gone = try await service.call(
+            "DeleteSecret", ["SecretId": "absent", "ForceDeleteWithoutRecovery": true], as: user)
         #expect(gone.status == 200 && gone.string("Name") == "absent")
     }
 }

@@ -11,19 +11,22 @@ struct OtherAccountTests {
     init() async throws {
         service = try TestService()
         try await service.makeAccount(TestService.otherAccount)
-        user = try await service.makeUser("u", policy: Document.of(Document.statement(["*"])), in: TestService.otherAccount)
+        user = try await service.makeUser(
+            "u", policy: Document.of(Document.statement(["*"])), in: TestService.otherAccount)
     }
 
     /// Creates a secret whose policy allows the whole other account.
     private func share(_ name: String, _ more: [String: any Sendable] = [:]) async throws -> String {
         let arn = try await service.makeSecret(name, more)
-        try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"arn:aws:iam::210987654321:root"}"#)), to: name)
+        try await service.attach(
+            Document.of(Document.statement(principal: #"{"AWS":"arn:aws:iam::210987654321:root"}"#)), to: name)
         return arn
     }
 
     @Test func `the default key allows everything except access to the value`() async throws {
         let refusal = TestRefusal.request(
-            "You can't access a secret from a different AWS account if you encrypt the secret with the default KMS service key.")
+            "You can't access a secret from a different AWS account if you encrypt the secret with the default KMS service key."
+        )
         for (number, key) in [nil, "", "alias/aws/secretsmanager"].enumerated() {
             let arn = try await share("s\(number)", key.map { ["KmsKeyId": $0] } ?? [:])
             let put = ["SecretId": arn, "SecretString": "v", "ClientRequestToken": newToken()]
@@ -40,7 +43,8 @@ struct OtherAccountTests {
             let operations: [(String, [String: any Sendable])] = [
                 ("DescribeSecret", [:]), ("ListSecretVersionIds", [:]), ("GetResourcePolicy", [:]),
                 ("TagResource", ["Tags": [["Key": "k", "Value": "v"]]]),
-                ("UntagResource", ["TagKeys": ["k"]]), ("UpdateSecret", ["Description": "d", "ClientRequestToken": newToken()]),
+                ("UntagResource", ["TagKeys": ["k"]]),
+                ("UpdateSecret", ["Description": "d", "ClientRequestToken": newToken()]),
                 ("DeleteSecret", [:]), ("RestoreSecret", [:]),
                 ("DeleteSecret", ["ForceDeleteWithoutRecovery": true]),
             ]
@@ -55,21 +59,28 @@ struct OtherAccountTests {
     @Test func `values under a customer key can be read and written across accounts`() async throws {
         try await service.makeKey("alias/shared")
         let arn = try await share("s", ["KmsKeyId": "alias/shared"])
-        for _ in 0..<3 { #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "value") }
+        for _ in 0..<3 {
+            #expect(
+                try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "value")
+        }
         let put = ["SecretId": arn, "SecretString": "theirs", "ClientRequestToken": newToken()]
         #expect(try await service.call("PutSecretValue", put, as: user).status == 200)
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "theirs")
-        #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "theirs")
+        #expect(
+            try await service.call("GetSecretValue", ["SecretId": arn], as: user).string("SecretString") == "theirs")
         // The key is checked on every read.
         try await service.ok("UpdateSecret", ["SecretId": "s", "KmsKeyId": "", "ClientRequestToken": newToken()])
-        #expect(try await service.call("GetSecretValue", ["SecretId": arn], as: user).refusal.type == "InvalidRequestException")
+        #expect(
+            try await service.call("GetSecretValue", ["SecretId": arn], as: user).refusal.type
+                == "InvalidRequestException")
     }
 
     @Test func `names and lists refer only to the caller's own account`() async throws {
         _ = try await share("s")
         #expect(try await service.call("DescribeSecret", ["SecretId": "s"], as: user).refusal == .notFound)
         #expect(try await service.call("ListSecrets", [:], as: user).list("SecretList").isEmpty)
-        let made = try await service.call("CreateSecret", ["Name": "s", "SecretString": "mine", "ClientRequestToken": newToken()], as: user)
+        let made = try await service.call(
+            "CreateSecret", ["Name": "s", "SecretString": "mine", "ClientRequestToken": newToken()], as: user)
         #expect(made.string("ARN")?.contains(":210987654321:secret:s-") == true)
         #expect(try await service.call("GetSecretValue", ["SecretId": "s"], as: user).string("SecretString") == "mine")
         #expect(try await service.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "value")

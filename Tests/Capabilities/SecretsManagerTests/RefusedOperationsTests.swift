@@ -21,17 +21,23 @@ struct RefusedOperationsTests {
         func refusal(of id: String) async throws -> TestRefusal {
             try await service.call(name, members.merging(["SecretId": id]) { $1 }).refusal
         }
-        #expect(try await refusal(of: "s") == .request("CrossAccountReplicaARN names no cross-account replica of this secret."))
+        #expect(
+            try await refusal(of: "s")
+                == .request("CrossAccountReplicaARN names no cross-account replica of this secret."))
         #expect(try await refusal(of: "none") == .notFound)
         #expect(try await refusal(of: "in valid") == .invalidName)
         #expect(
-            try await service.call(name, members).refusal.message?.contains("Value null at 'secretId' failed to satisfy") == true)
+            try await service.call(name, members).refusal.message?.contains(
+                "Value null at 'secretId' failed to satisfy") == true)
         try await service.ok("DeleteSecret", ["SecretId": "s"])
         #expect(try await refusal(of: "s") == .markedForDeletion)
     }
 
     static let refusals: [(String, [String: any Sendable], TestRefusal)] = [
-        ("RotateSecret", ["SecretId": "none"], .parameter("You must provide a ClientRequestToken value. We recommend a UUID-type value.")),
+        (
+            "RotateSecret", ["SecretId": "none"],
+            .parameter("You must provide a ClientRequestToken value. We recommend a UUID-type value.")
+        ),
         (
             "RotateSecret", ["SecretId": "s", "ClientRequestToken": newToken()],
             .request("No Lambda rotation function ARN is associated with this secret.")
@@ -40,7 +46,8 @@ struct RefusedOperationsTests {
             "RotateSecret",
             [
                 "SecretId": "s", "ClientRequestToken": newToken(), "RotationLambdaARN": lambda,
-                "RotationRules": ["AutomaticallyAfterDays": 1, "ScheduleExpression": "rate(4 hours)"] as [String: any Sendable],
+                "RotationRules": ["AutomaticallyAfterDays": 1, "ScheduleExpression": "rate(4 hours)"]
+                    as [String: any Sendable],
             ], .parameter("You cannot specify both rotation frequency and schedule expression together.")
         ),
         (
@@ -56,7 +63,8 @@ struct RefusedOperationsTests {
             .request("No Lambda rotation function ARN is associated with this secret.")
         ),
         (
-            "RotateSecret", ["SecretId": "s", "ClientRequestToken": newToken(), "RotationRules": ["AutomaticallyAfterDays": 1001]],
+            "RotateSecret",
+            ["SecretId": "s", "ClientRequestToken": newToken(), "RotationRules": ["AutomaticallyAfterDays": 1001]],
             .validation(
                 "1 validation error detected: Value '1001' at 'rotationRules.automaticallyAfterDays' failed to satisfy constraint: Member must "
                     + "have value less than or equal to 1000")
@@ -68,10 +76,12 @@ struct RefusedOperationsTests {
                     + "expression pattern: [0-9]+h")
         ),
         (
-            "ReplicateSecretToRegions", ["SecretId": "s", "AddReplicaRegions": [["Region": "us-east-1"]]], .parameter("Invalid replica region.")
+            "ReplicateSecretToRegions", ["SecretId": "s", "AddReplicaRegions": [["Region": "us-east-1"]]],
+            .parameter("Invalid replica region.")
         ),
         (
-            "ReplicateSecretToRegions", ["SecretId": "s", "AddReplicaRegions": [["Region": "eu-west-1"], ["Region": "Mars"]]],
+            "ReplicateSecretToRegions",
+            ["SecretId": "s", "AddReplicaRegions": [["Region": "eu-west-1"], ["Region": "Mars"]]],
             .validation(
                 "1 validation error detected: Value 'Mars' at 'addReplicaRegions.2.member.region' failed to satisfy constraint: Member must "
                     + #"satisfy regular expression pattern: ^([a-z]+-)+\d+$"#)
@@ -83,7 +93,8 @@ struct RefusedOperationsTests {
                     + "than or equal to 1")
         ),
         (
-            "AssociateCrossAccountReplica", ["SecretId": "s", "CrossAccountReplicaARN": replica, "ReplicaRestriction": "Any"],
+            "AssociateCrossAccountReplica",
+            ["SecretId": "s", "CrossAccountReplicaARN": replica, "ReplicaRestriction": "Any"],
             .validation(
                 "1 validation error detected: Value 'Any' at 'replicaRestriction' failed to satisfy constraint: Member must satisfy enum value "
                     + "set: [SameOrg, NoRestriction]")
@@ -102,15 +113,19 @@ struct RefusedOperationsTests {
         "f", "arn:aws:lambda:us-east-1:123456789012:function", "arn:aws:lambda:us-east-1:123456789012:function:",
         "arn:aws:lambda:us-east-1:1234:function:f", "arn:aws:lambda:eu-west-1:123456789012:function:f",
         "arn:aws:s3:us-east-1:123456789012:function:f",
-        "arn:aws:lambda:us-east-1:123456789012:layer:f", "arn:aws:lambda:us-east-1:123456789012:function:f g", lambda + ":1:2",
+        "arn:aws:lambda:us-east-1:123456789012:layer:f", "arn:aws:lambda:us-east-1:123456789012:function:f g",
+        lambda + ":1:2",
     ])
     func `a rotation function needs a valid ARN`(_ arn: String) async throws {
         let service = try TestService()
         try await service.create("s")
         #expect(
-            try await service.call("RotateSecret", ["SecretId": "s", "ClientRequestToken": newToken(), "RotationLambdaARN": arn]).refusal
+            try await service.call(
+                "RotateSecret", ["SecretId": "s", "ClientRequestToken": newToken(), "RotationLambdaARN": arn]
+            ).refusal
                 == .request(
-                    "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:us-east-1:<account>:function:<functionName>."))
+                    "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:us-east-1:<account>:function:<functionName>."
+                ))
     }
 
     // MARK: Nothing to cancel
@@ -123,7 +138,8 @@ struct RefusedOperationsTests {
         #expect(try await service.ok("CancelRotateSecret", ["SecretId": "s"]).body == #"{"ARN":"\#(arn)","Name":"s"}"#)
         let regions = ["eu-west-1", "us-east-1"]
         #expect(
-            try await service.ok("RemoveRegionsFromReplication", ["SecretId": "s", "RemoveReplicaRegions": regions]).body
+            try await service.ok("RemoveRegionsFromReplication", ["SecretId": "s", "RemoveReplicaRegions": regions])
+                .body
                 == #"{"ARN":"\#(arn)","ReplicationStatus":[]}"#)
         let stop = TestRefusal.parameter("Operation not permitted on a primary/standalone secret.")
         #expect(try await service.call("StopReplicationToReplica", ["SecretId": arn]).refusal == stop)

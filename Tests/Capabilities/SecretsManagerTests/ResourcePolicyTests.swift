@@ -3,14 +3,16 @@ import Testing
 @testable import APISupport
 
 private let syntaxError = TestRefusal.malformedPolicy("This resource policy contains a syntax error.")
-private let unsupportedPrincipal = TestRefusal.malformedPolicy("This resource policy contains an unsupported principal.")
+private let unsupportedPrincipal = TestRefusal.malformedPolicy(
+    "This resource policy contains an unsupported principal.")
 
 @Suite("Resource policies", .timeLimit(.minutes(5)))
 struct ResourcePolicyTests {
     static let plain =
         #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::123456789012:root"},"#
         + #""Action":"secretsmanager:GetSecretValue","Resource":"*"}]}"#
-    static let open = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"secretsmanager:*","Resource":"*"}}"#
+    static let open =
+        #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"secretsmanager:*","Resource":"*"}}"#
 
     @Test func `a policy is put, read, listed, and deleted`() async throws {
         let service = try TestService()
@@ -22,8 +24,11 @@ struct ResourcePolicyTests {
         #expect(put.string("PolicyName") == "default")
         let read = try await service.ok("GetResourcePolicy", ["SecretId": "s", "PolicyName": "default"])
         #expect(read.string("ResourcePolicy") == Self.plain)
-        #expect(try await service.ok("ListResourcePolicies", ["SecretId": "s"]).body == #"{"ResourcePolicies":[{"PolicyName":"default"}]}"#)
-        try await service.ok("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": Self.open, "PolicyName": "default"])
+        #expect(
+            try await service.ok("ListResourcePolicies", ["SecretId": "s"]).body
+                == #"{"ResourcePolicies":[{"PolicyName":"default"}]}"#)
+        try await service.ok(
+            "PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": Self.open, "PolicyName": "default"])
         #expect(try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") == Self.open)
         for _ in 0..<2 { try await service.ok("DeleteResourcePolicy", ["SecretId": "s"]) }
         #expect(try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") == nil)
@@ -35,7 +40,8 @@ struct ResourcePolicyTests {
         let otherName = TestRefusal.parameter("The only policy name that can be put or deleted is default.")
         let rows: [(String, [String: any Sendable], TestRefusal)] = [
             ("PutResourcePolicy", ["SecretId": "none", "ResourcePolicy": Self.plain], .notFound),
-            ("GetResourcePolicy", ["SecretId": "none"], .notFound), ("DeleteResourcePolicy", ["SecretId": "none"], .notFound),
+            ("GetResourcePolicy", ["SecretId": "none"], .notFound),
+            ("DeleteResourcePolicy", ["SecretId": "none"], .notFound),
             ("ListResourcePolicies", ["SecretId": "none"], .notFound),
             ("ValidateResourcePolicy", ["SecretId": "in valid", "ResourcePolicy": "{}"], .invalidName),
             ("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": Self.plain, "PolicyName": "mine"], otherName),
@@ -47,14 +53,20 @@ struct ResourcePolicyTests {
             ("ListResourcePolicies", ["SecretId": "s", "NextToken": "AAAA"], .nextToken),
             (
                 "PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": Self.open, "BlockPublicPolicy": true],
-                .service("PublicPolicyException", "You can not attach a resource policy that grants Public access to your secret.")
+                .service(
+                    "PublicPolicyException",
+                    "You can not attach a resource policy that grants Public access to your secret.")
             ),
         ]
-        for (operation, members, refusal) in rows { #expect(try await service.call(operation, members).refusal == refusal) }
+        for (operation, members, refusal) in rows {
+            #expect(try await service.call(operation, members).refusal == refusal)
+        }
         #expect(try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") == nil)
         try await service.ok("DeleteSecret", ["SecretId": "s"])
         for operation in ["PutResourcePolicy", "GetResourcePolicy", "DeleteResourcePolicy", "ListResourcePolicies"] {
-            #expect(try await service.call(operation, ["SecretId": "s", "ResourcePolicy": Self.plain]).refusal == .markedForDeletion)
+            #expect(
+                try await service.call(operation, ["SecretId": "s", "ResourcePolicy": Self.plain]).refusal
+                    == .markedForDeletion)
         }
     }
 
@@ -72,8 +84,12 @@ struct ResourcePolicyTests {
         let service = try TestService()
         try await service.create("s")
         try await service.ok("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": Self.plain])
-        #expect(try await service.call("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": document]).refusal == refusal)
-        #expect(try await service.call("ValidateResourcePolicy", ["SecretId": "s", "ResourcePolicy": document]).refusal == refusal)
+        #expect(
+            try await service.call("PutResourcePolicy", ["SecretId": "s", "ResourcePolicy": document]).refusal
+                == refusal)
+        #expect(
+            try await service.call("ValidateResourcePolicy", ["SecretId": "s", "ResourcePolicy": document]).refusal
+                == refusal)
         #expect(try await service.call("ValidateResourcePolicy", ["ResourcePolicy": document]).refusal == refusal)
         #expect(try await service.ok("GetResourcePolicy", ["SecretId": "s"]).string("ResourcePolicy") == Self.plain)
     }
@@ -113,7 +129,8 @@ struct ResourcePolicyTests {
 
     /// The fields of a valid statement, which tests override one at a time.
     static let validStatement = [
-        "Effect": #""Allow""#, "Principal": #"{"AWS":"123456789012"}"#, "Action": #""secretsmanager:GetSecretValue""#, "Resource": #""*""#,
+        "Effect": #""Allow""#, "Principal": #"{"AWS":"123456789012"}"#, "Action": #""secretsmanager:GetSecretValue""#,
+        "Resource": #""*""#,
     ]
 
     static func document(_ changes: [String: String?], version: String? = #""2012-10-17""#) -> String {

@@ -7,7 +7,10 @@ import Testing
 struct FlowTests {
     private let start = ContinuousClock.now
 
-    private func takenCount(_ limiter: inout CodeRedemptionLimiter, by payer: CodeRedemptionLimiter.Requester, of count: Int, after seconds: Int = 0) -> Int {
+    private func takenCount(
+        _ limiter: inout CodeRedemptionLimiter, by payer: CodeRedemptionLimiter.Requester, of count: Int,
+        after seconds: Int = 0
+    ) -> Int {
         (0..<count).compactMap { _ in limiter.take(for: payer, at: start + .seconds(seconds)) }.count
     }
 
@@ -27,9 +30,13 @@ struct FlowTests {
         var limiter = CodeRedemptionLimiter()
         var total = 0
         for second in 0..<60 {
-            for address in UInt8(0)..<100 { total += takenCount(&limiter, by: .network([address]), of: 5, after: second) }
+            for address in UInt8(0)..<100 {
+                total += takenCount(&limiter, by: .network([address]), of: 5, after: second)
+            }
             #expect(takenCount(&limiter, by: .person([UInt8(second)]), of: 1, after: second) == 1)
-            if second > 15 { #expect(takenCount(&limiter, by: .network([200, UInt8(second)]), of: 1, after: second) == 1) }
+            if second > 15 {
+                #expect(takenCount(&limiter, by: .network([200, UInt8(second)]), of: 1, after: second) == 1)
+            }
             limiter.removeExpiredUsage(at: start + .seconds(second))
         }
         #expect(total <= 40 + 100 + 4 * 60)
@@ -37,7 +44,9 @@ struct FlowTests {
 
     @Test("IPv6 addresses are grouped by network, and IPv4 addresses are not")
     func networks() throws {
-        func network(_ text: String) throws -> [UInt8] { FlowRequest.network(of: try SocketAddress(ipAddress: text, port: 1)) }
+        func network(_ text: String) throws -> [UInt8] {
+            FlowRequest.network(of: try SocketAddress(ipAddress: text, port: 1))
+        }
         #expect(try network("2001:db8:1:2::3") == network("2001:db8:1:4::5"))
         #expect(try network("2001:db8:1::") != network("2001:db8:2::"))
         #expect(try network("::ffff:192.0.2.7") == [192, 0, 2, 7])

@@ -7,11 +7,15 @@ import Testing
 
 @Suite("Mapping provider claims to a person")
 struct PersonTests {
-    private var settings = SignInSettings(issuer: "https://login.example.org", clientId: "conclave", publicUrl: "https://conclave.example.org")
+    private var settings = SignInSettings(
+        issuer: "https://login.example.org", clientId: "conclave", publicUrl: "https://conclave.example.org")
 
-    private func person(_ token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:]) throws(SignInFailure) -> Person {
+    private func person(_ token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:]) throws(SignInFailure)
+        -> Person
+    {
         let token = token.merging(["sub": .one("u-17")]) { given, _ in given }
-        return try Person(token: token, userinfo: userinfo, settings: settings, at: Timestamp(millisecondsSince1970: 1_000))
+        return try Person(
+            token: token, userinfo: userinfo, settings: settings, at: Timestamp(millisecondsSince1970: 1_000))
     }
 
     @Test("an email address counts only if the same response marks it verified")
@@ -19,7 +23,8 @@ struct PersonTests {
         let verified = try person(["email": .one("Alice@Example.org"), "email_verified": .one("true")])
         #expect(verified.name == "alice@example.org" && verified.claims["domain"] == .one("example.org"))
         let mixed = try person(
-            ["email": .one("boss@example.org"), "domain": .one("example.org")], userinfo: ["email_verified": .one("true")])
+            ["email": .one("boss@example.org"), "domain": .one("example.org")],
+            userinfo: ["email_verified": .one("true")])
         #expect(mixed.email == nil && mixed.claims["domain"] == nil && mixed.name == "u-17")
         for text in ["\u{212A}im@example.org", "a@evil.org@example.org", "@example.org"] {
             #expect(try person(["email": .one(text), "email_verified": .one("true")]).email == nil)

@@ -17,12 +17,18 @@ struct SignInStateTests {
 
     private func apply(_ command: SignInCommand) throws -> Outcome { try fixture.apply(Command(command)) }
 
-    private func offer(_ subject: String, email: String = "alice@example.org", in account: AccountID = StoreFixture.account) throws -> SignInSession {
-        let token: [String: Claims.Value] = ["sub": .one(subject), "email": .one(email), "email_verified": .one("true")]
+    private func offer(
+        _ subject: String, email: String = "alice@example.org", in account: AccountID = StoreFixture.account
+    ) throws -> SignInSession {
+        let token: [String: Claims.Value] = [
+            "sub": .one(subject), "email": .one(email), "email_verified": .one("true"),
+        ]
         return SignInSession(
             person: try Person(token: token, settings: settings, at: fixture.now),
-            role: SignInRole(account: account, id: "AROA", name: "r", arn: "arn:aws:iam::123456789012:role/r"), client: "console",
-            address: nil, keyNumber: 1, binding: nil, startedAt: fixture.now, endsAt: fixture.now.adding(milliseconds: SignInService.codeMilliseconds))
+            role: SignInRole(account: account, id: "AROA", name: "r", arn: "arn:aws:iam::123456789012:role/r"),
+            client: "console",
+            address: nil, keyNumber: 1, binding: nil, startedAt: fixture.now,
+            endsAt: fixture.now.adding(milliseconds: SignInService.codeMilliseconds))
     }
 
     @discardableResult
@@ -32,7 +38,9 @@ struct SignInStateTests {
         return session
     }
 
-    private func subjects() throws -> [String] { try fixture.store.signIns(at: fixture.now) { _ in true }.map(\.person.subject).sorted() }
+    private func subjects() throws -> [String] {
+        try fixture.store.signIns(at: fixture.now) { _ in true }.map(\.person.subject).sorted()
+    }
 
     @Test("a code starts one session, only for the authorized role and before it expires")
     func codes() throws {
@@ -99,9 +107,12 @@ struct SignInStateTests {
     @Test("a sweep removes only what has expired")
     func sweeping() throws {
         let keys = [SignInKey.settings, SignInKey.sessions + (try begin("a").id), SignInKey.lastEnded(of: "bob")]
-        #expect(try apply(.endPerson("bob")) == .done && apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 3)
+        #expect(
+            try apply(.endPerson("bob")) == .done && apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 3)
         fixture.now = fixture.now.adding(days: 1)
-        #expect(try apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 1 && fixture.store.signInSettings() == settings)
+        #expect(
+            try apply(.sweep(keys)) == .done && fixture.rowCount("signIn") == 1
+                && fixture.store.signInSettings() == settings)
     }
 
     @Test("revoking a console session affects no other, and lasts until it would have expired")
@@ -132,7 +143,9 @@ struct SignInStateTests {
         let expiry = fixture.now.adding(days: 1)
         let sealed = try seal.seal([1, 2], for: "code", until: expiry)
         #expect(seal.open(sealed, for: "code", at: fixture.now) == [1, 2])
-        #expect(seal.open(sealed, for: "state", at: fixture.now) == nil && seal.open(sealed, for: "code", at: expiry) == nil)
+        #expect(
+            seal.open(sealed, for: "state", at: fixture.now) == nil && seal.open(sealed, for: "code", at: expiry) == nil
+        )
         try fixture.store.separateFromOriginal()
         #expect(try fixture.rowCount("signIn") == 1 && seal.open(sealed, for: "code", at: fixture.now) == nil)
     }
@@ -144,11 +157,18 @@ struct SignInStateTests {
             command.write(to: &bytes)
             return bytes
         }
-        #expect(bytes(.configure(nil)) == [34, 1, 0] && bytes(.begin([7], role: "r", binding: "b")) == [34, 3, 1, 7, 1, 114, 1, 98])
-        #expect(bytes(.end([7])) == [34, 4, 1, 7] && bytes(.endPerson("a")) == [34, 5, 1, 97] && bytes(.sweep([[7]])) == [34, 6, 1, 1, 7])
+        #expect(
+            bytes(.configure(nil)) == [34, 1, 0]
+                && bytes(.begin([7], role: "r", binding: "b")) == [34, 3, 1, 7, 1, 114, 1, 98])
+        #expect(
+            bytes(.end([7])) == [34, 4, 1, 7] && bytes(.endPerson("a")) == [34, 5, 1, 97]
+                && bytes(.sweep([[7]])) == [34, 6, 1, 1, 7])
         let revocation = SignInCommand.revokeConsoleSession([7], until: fixture.now)
         #expect(bytes(revocation).starts(with: [34, 7, 1, 7]) && bytes(.endInAccount([7])) == [34, 8, 1, 7])
-        for command in [SignInCommand.configure(StoredSignInSettings(settings: settings, wrappedSecret: [9])), .offer(try offer("a")), revocation] {
+        for command in [
+            SignInCommand.configure(StoredSignInSettings(settings: settings, wrappedSecret: [9])),
+            .offer(try offer("a")), revocation,
+        ] {
             let mutation = Mutation.fixed(Command(command))
             let encoded = mutation.encode()
             #expect(try Mutation(decoding: encoded.span.bytes).command == mutation.command)

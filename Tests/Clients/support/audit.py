@@ -1,4 +1,5 @@
 """Helpers that read the audit trail as an operator does, and a sink to forward it to."""
+
 from __future__ import annotations
 
 import json
@@ -78,7 +79,9 @@ class Receiver(socketserver.ThreadingTCPServer):
                 headers = parse_headers(stream)
                 body = stream.read(int(headers["content-length"]))
                 self.refusals -= 1
-                is_accepted = self.refusals < 0 and line.startswith(b"POST /in ") and headers["authorization"] == "Bearer word"
+                is_accepted = (
+                    self.refusals < 0 and line.startswith(b"POST /in ") and headers["authorization"] == "Bearer word"
+                )
                 self.posted += map(json.loads, body.splitlines() if is_accepted else [])
                 connection.sendall(b"HTTP/1.1 %d -\r\ncontent-length: 0\r\n\r\n" % (200 if is_accepted else 503))
                 return
@@ -86,8 +89,8 @@ class Receiver(socketserver.ThreadingTCPServer):
             while rest:
                 length, rest = rest.split(b" ", 1)
                 assert rest.startswith(b"<110>1 ")
-                self.logged.append(json.loads(rest[:int(length)].split(b" ", 7)[7]))
-                rest = rest[int(length):]
+                self.logged.append(json.loads(rest[: int(length)].split(b" ", 7)[7]))
+                rest = rest[int(length) :]
 
 
 @contextmanager

@@ -1,4 +1,5 @@
 """Simulates a corporate network: a CA chain, an HTTP proxy, and a non-loopback address."""
+
 from __future__ import annotations
 
 import ctypes
@@ -20,16 +21,43 @@ CLONE_NEWNET = 0x40000000
 
 
 def certify(
-    folder: Path, name: str, issuer: Path | None = None, *, hosts: Sequence[str] = (), curve: str = "P-256", usage: str = "serverAuth",
+    folder: Path,
+    name: str,
+    issuer: Path | None = None,
+    *,
+    hosts: Sequence[str] = (),
+    curve: str = "P-256",
+    usage: str = "serverAuth",
 ) -> Path:
     """Creates NAME.pem and NAME.key: a CA certificate, or a leaf certificate if `hosts` is given."""
     file = folder / f"{name}.pem"
     names = ",".join(f"{'IP' if host[0].isdigit() else 'DNS'}:{host}" for host in hosts)
-    extensions = ["basicConstraints=CA:false", f"subjectAltName={names}", f"extendedKeyUsage={usage}"] if hosts else ["basicConstraints=CA:true"]
+    extensions = (
+        ["basicConstraints=CA:false", f"subjectAltName={names}", f"extendedKeyUsage={usage}"]
+        if hosts
+        else ["basicConstraints=CA:true"]
+    )
     openssl(
-        "req", "-x509", "-config", "/dev/null", "-newkey", "ec", "-pkeyopt", f"ec_paramgen_curve:{curve}", "-nodes", "-days", 2,
-        "-subj", f"/CN={name}", *(word for extension in extensions for word in ("-addext", extension)),
-        *(("-CA", issuer, "-CAkey", key_of(issuer)) if issuer else ()), "-keyout", key_of(file), "-out", file)
+        "req",
+        "-x509",
+        "-config",
+        "/dev/null",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        f"ec_paramgen_curve:{curve}",
+        "-nodes",
+        "-days",
+        2,
+        "-subj",
+        f"/CN={name}",
+        *(word for extension in extensions for word in ("-addext", extension)),
+        *(("-CA", issuer, "-CAkey", key_of(issuer)) if issuer else ()),
+        "-keyout",
+        key_of(file),
+        "-out",
+        file,
+    )
     key_of(file).chmod(0o600)
     return file
 
@@ -58,7 +86,9 @@ def isolated_network() -> Iterator[None]:
         if libc.unshare(CLONE_NEWNET) != 0:
             pytest.skip("a network namespace needs root")
         try:
-            subprocess.run(["ip", "-batch", "-"], input=f"link set lo up\naddress add {ADDRESS}/32 dev lo\n", text=True, check=True)
+            subprocess.run(
+                ["ip", "-batch", "-"], input=f"link set lo up\naddress add {ADDRESS}/32 dev lo\n", text=True, check=True
+            )
             yield
         finally:
             assert libc.setns(before.fileno(), CLONE_NEWNET) == 0
@@ -80,7 +110,19 @@ class Tinyproxy:
 def tinyproxy(command: Sequence[object], folder: Path, *settings: str) -> Iterator[Tinyproxy]:
     proxy = Tinyproxy(folder)
     file = proxy.log.with_suffix(".conf")
-    file.write_text("\n".join([f"Port {proxy.port}", "Listen 127.0.0.1", "Timeout 120", f'LogFile "{proxy.log}"', "LogLevel Connect", *settings, ""]))
+    file.write_text(
+        "\n".join(
+            [
+                f"Port {proxy.port}",
+                "Listen 127.0.0.1",
+                "Timeout 120",
+                f'LogFile "{proxy.log}"',
+                "LogLevel Connect",
+                *settings,
+                "",
+            ]
+        )
+    )
     with subprocess.Popen([*map(str, command), "-d", "-c", file], stdin=subprocess.DEVNULL) as process:
         try:
             wait_for(lambda: is_listening(proxy.port), 30, "tinyproxy")

@@ -1,4 +1,5 @@
 """Reads everything that clients can see of a node's secrets, for comparison."""
+
 from __future__ import annotations
 
 import base64
@@ -12,17 +13,31 @@ def all_secrets(client: Any) -> dict:
         description = client.describe_secret(SecretId=secret)
         versions = client.list_secret_version_ids(SecretId=secret, IncludeDeprecated=True)["Versions"]
         found = {
-            "description": {member: value for member, value in description.items() if member not in ("ResponseMetadata", "LastAccessedDate")},
-            "versions": {version["VersionId"]: (sorted(version.get("VersionStages", [])), version["CreatedDate"]) for version in versions},
+            "description": {
+                member: value
+                for member, value in description.items()
+                if member not in ("ResponseMetadata", "LastAccessedDate")
+            },
+            "versions": {
+                version["VersionId"]: (sorted(version.get("VersionStages", [])), version["CreatedDate"])
+                for version in versions
+            },
         }
         if "DeletedDate" not in description:
             found["policy"] = client.get_resource_policy(SecretId=secret).get("ResourcePolicy")
             values = [client.get_secret_value(SecretId=secret, VersionId=version) for version in found["versions"]]
-            found["values"] = {value["VersionId"]: (value.get("SecretString"), value.get("SecretBinary")) for value in values}
+            found["values"] = {
+                value["VersionId"]: (value.get("SecretString"), value.get("SecretBinary")) for value in values
+            }
         return found
 
     pages = client.get_paginator("list_secrets").paginate(IncludePlannedDeletion=True)
-    return {secret["Name"]: details(secret["ARN"]) for page in pages for secret in page["SecretList"] if not secret["Name"].startswith("noise/")}
+    return {
+        secret["Name"]: details(secret["ARN"])
+        for page in pages
+        for secret in page["SecretList"]
+        if not secret["Name"].startswith("noise/")
+    }
 
 
 def as_json(value: Any) -> Any:

@@ -1,4 +1,5 @@
 """A cluster's snapshot with its seal key, clusters restored from it, and sessions created with its keys."""
+
 from __future__ import annotations
 
 import base64
@@ -30,7 +31,9 @@ def operate(node: Node, *arguments: object) -> str:
 
 def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
     command = [node.binary, *map(str, arguments), "--data-dir", str(node.data)]
-    return subprocess.run(command, env=plain_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120)
+    return subprocess.run(
+        command, env=plain_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120
+    )
 
 
 def is_accepted(node: Node, credentials: dict) -> bool:
@@ -64,11 +67,25 @@ class OldSnapshot:
 
     def restore(self, binary: str | None = None, *options: str) -> Node:
         """Restores the snapshot into a new one-node cluster, without starting it."""
-        copy = Node(self.directory / f"copy-{len(self.copies)}", binary=binary, options=options, peer_address=f"127.0.0.1:{free_ports(1)[0]}")
+        copy = Node(
+            self.directory / f"copy-{len(self.copies)}",
+            binary=binary,
+            options=options,
+            peer_address=f"127.0.0.1:{free_ports(1)[0]}",
+        )
         copy.secret_access_key = self.original.secret_access_key
         self.copies.append(copy)
         self.restore_output = operate(
-            copy, "operator", "snapshot", "restore", self.file, "--seal-key-file", self.seal_key, "--peer-listen", copy.peer_address)
+            copy,
+            "operator",
+            "snapshot",
+            "restore",
+            self.file,
+            "--seal-key-file",
+            self.seal_key,
+            "--peer-listen",
+            copy.peer_address,
+        )
         shutil.copy(self.seal_key, copy.data)
         return copy
 
@@ -83,15 +100,22 @@ class OldSnapshot:
         node = self.original
         cluster = self.keys.cluster
         key_id = "ASIA" + base64.b32encode(os.urandom(10)).decode()
-        purpose = fields(cluster, "fingerprint", FINGERPRINT, "", "", "conclave/session-token/1", BINARY.to_bytes(8, "big"))
+        purpose = fields(
+            cluster, "fingerprint", FINGERPRINT, "", "", "conclave/session-token/1", BINARY.to_bytes(8, "big")
+        )
         master = hmac.digest(self.keys.held[FINGERPRINT], b"conclave-aad-v1" + purpose + b"SessionToken", "sha256")
         salt = os.urandom(16)
         nonce = os.urandom(12)
         # The claims: the root principal, an empty name, the issue and expiry times, and seven empty fields.
-        claims = prefixed(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
-        sealed = AESGCM(derive(master, "session-token", salt)).encrypt(nonce, claims, prefixed("conclave/v1/session-token", cluster, node.region))
+        claims = (
+            prefixed(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
+        )
+        sealed = AESGCM(derive(master, "session-token", salt)).encrypt(
+            nonce, claims, prefixed("conclave/v1/session-token", cluster, node.region)
+        )
         return {
-            "AccessKeyId": key_id, "SecretAccessKey": base64.b64encode(derive(master, "session-secret", salt)[:30]).decode(),
+            "AccessKeyId": key_id,
+            "SecretAccessKey": base64.b64encode(derive(master, "session-secret", salt)[:30]).decode(),
             "SessionToken": base64url(struct.pack(">BI", 1, key_number) + salt + nonce + sealed),
         }
 

@@ -1,6 +1,7 @@
 """Measures what one call costs a node while another client reads: memory, and CPU time relative to a calibration
 workload.
 """
+
 from __future__ import annotations
 
 import resource
@@ -40,7 +41,9 @@ def model(service: str) -> Any:
 def request(node: Node, key: dict, service: str, operation: str, members: dict) -> SignedRequest:
     """Serializes and signs a request as botocore does, but without parameter validation."""
     description = model(service).operation_model(operation)
-    parts = create_serializer(model(service).protocol, include_validation=False).serialize_to_request(members, description)
+    parts = create_serializer(model(service).protocol, include_validation=False).serialize_to_request(
+        members, description
+    )
     prepare_request_dict(parts, node.endpoint)
     unsigned = create_request_object(parts)
     SigV4Auth(Credentials(key["AccessKeyId"], key["SecretAccessKey"]), service, node.region).add_auth(unsigned)
@@ -55,9 +58,12 @@ def signer(node: Node, key: dict, service: str) -> Signer:
 
 
 def start_capped(node: Node) -> Node:
-    """Starts the node with 1 GiB of memory and one event loop, so that a call that blocks the loop blocks every client.
+    """Starts the node with 1 GiB of memory and one event loop, so that a call that blocks the loop blocks
+    every client.
     """
-    return node.start(options=("--event-loops", "1"), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (1 << 30, 1 << 30)))
+    return node.start(
+        options=("--event-loops", "1"), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+    )
 
 
 @dataclass
@@ -80,7 +86,8 @@ class Cost:
 
 
 class Meter:
-    """Sends a call in chunks, and reads a secret on another connection after each chunk and until the answer arrives.
+    """Sends a call in chunks, and reads a secret on another connection after each chunk and until the answer
+    arrives.
     """
 
     def __init__(self, node: Node) -> None:
@@ -89,7 +96,9 @@ class Meter:
         self._value = new_value()
         node.client().create_secret(Name=self._secret, SecretString=self._value)
         threads = Path(f"/proc/{node.pid}/task").iterdir()
-        self._loops = [thread / "schedstat" for thread in threads if (thread / "comm").read_text().startswith("NIO-ELT")]
+        self._loops = [
+            thread / "schedstat" for thread in threads if (thread / "comm").read_text().startswith("NIO-ELT")
+        ]
         assert self._loops
 
     def _seconds(self) -> list[float]:

@@ -1,4 +1,5 @@
 """A state in which single rows decide access, and ways to damage it."""
+
 from __future__ import annotations
 
 import json
@@ -35,7 +36,9 @@ class Guarded:
 
     def check(self, node: Node) -> None:
         """Asserts that every user is allowed or denied correctly, and that all secrets are listed."""
-        assert {user: self.answer(node, signer) for user, signer in self.denied.items()} == dict.fromkeys(DENIED, "AccessDeniedException")
+        assert {user: self.answer(node, signer) for user, signer in self.denied.items()} == dict.fromkeys(
+            DENIED, "AccessDeniedException"
+        )
         assert [self.answer(node, signer) for signer in (self.root, self.reader)] == [VALUE, VALUE]
         assert len(node.client().list_secrets(MaxResults=100)["SecretList"]) >= OTHERS + 1
 
@@ -54,13 +57,24 @@ def fill(node: Node) -> Guarded:
     iam.create_group(GroupName="outsiders")
     iam.put_group_policy(GroupName="outsiders", PolicyName="deny", PolicyDocument=deny)
     iam.add_user_to_group(UserName="by-group", GroupName="outsiders")
-    iam.attach_user_policy(UserName="by-managed", PolicyArn=iam.create_policy(PolicyName="no-values", PolicyDocument=deny)["Policy"]["Arn"])
-    boundary = iam.create_policy(PolicyName="only-lists", PolicyDocument=document("secretsmanager:List*", Resource="*"))["Policy"]["Arn"]
+    iam.attach_user_policy(
+        UserName="by-managed", PolicyArn=iam.create_policy(PolicyName="no-values", PolicyDocument=deny)["Policy"]["Arn"]
+    )
+    boundary = iam.create_policy(
+        PolicyName="only-lists", PolicyDocument=document("secretsmanager:List*", Resource="*")
+    )["Policy"]["Arn"]
     iam.put_user_permissions_boundary(UserName="by-boundary", PermissionsBoundary=boundary)
     secrets.create_secret(Name="guarded", SecretString="older")
     secrets.put_secret_value(SecretId="guarded", SecretString=VALUE)
-    statement = {"Effect": "Deny", "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:user/by-resource"}, "Action": "secretsmanager:*", "Resource": "*"}
-    secrets.put_resource_policy(SecretId="guarded", ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    statement = {
+        "Effect": "Deny",
+        "Principal": {"AWS": f"arn:aws:iam::{ACCOUNT}:user/by-resource"},
+        "Action": "secretsmanager:*",
+        "Resource": "*",
+    }
+    secrets.put_resource_policy(
+        SecretId="guarded", ResourcePolicy=json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    )
     for number in range(OTHERS):
         secrets.create_secret(Name=f"other/{number:02d}", SecretString=f"value {number}")
     ssm = node.client(service="ssm")

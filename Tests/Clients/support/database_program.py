@@ -1,4 +1,5 @@
 """Invokes conclave-database the way the function runner does."""
+
 from __future__ import annotations
 
 import json
@@ -25,9 +26,26 @@ def run_program(text: str, **environment: str) -> str:
     return message
 
 
-def ask(database: Database, action: str, users: str, current: Login, pending: Login | None = None, trust: Path | None = None, **more: Any) -> str:
-    request = {"engine": database.kind, "users": users, "action": action, "current": current, "pending": pending or current}
-    return run_program(json.dumps({**request, "administrator": database.administrator, **more}), SSL_CERT_FILE=str(trust or database.authority.file))
+def ask(
+    database: Database,
+    action: str,
+    users: str,
+    current: Login,
+    pending: Login | None = None,
+    trust: Path | None = None,
+    **more: Any,
+) -> str:
+    request = {
+        "engine": database.kind,
+        "users": users,
+        "action": action,
+        "current": current,
+        "pending": pending or current,
+    }
+    return run_program(
+        json.dumps({**request, "administrator": database.administrator, **more}),
+        SSL_CERT_FILE=str(trust or database.authority.file),
+    )
 
 
 def without_notes(message: str) -> str:

@@ -1,4 +1,5 @@
 """Real database servers on loopback, each in its own folder, with TLS and a log of every statement."""
+
 from __future__ import annotations
 
 import os
@@ -41,8 +42,14 @@ class Login(dict):
 
 
 def program(name: str) -> str:
-    folders = [*map(str, sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)), os.environ["PATH"], "/usr/sbin"]
-    return system_program(name, "mariadb-server-core mariadb-client-core" if name.startswith(("maria", "my")) else "postgresql", folders)
+    folders = [
+        *map(str, sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)),
+        os.environ["PATH"],
+        "/usr/sbin",
+    ]
+    return system_program(
+        name, "mariadb-server-core mariadb-client-core" if name.startswith(("maria", "my")) else "postgresql", folders
+    )
 
 
 class Database(ABC):
@@ -83,7 +90,15 @@ class Database(ABC):
     def add(self, login: Login) -> None: ...
 
     def login(self, user: str) -> Login:
-        return Login(engine=self.engine, host="127.0.0.1", port=self.port, dbname="shop", username=user, password=new_value(), ssl=True)
+        return Login(
+            engine=self.engine,
+            host="127.0.0.1",
+            port=self.port,
+            dbname="shop",
+            username=user,
+            password=new_value(),
+            ssl=True,
+        )
 
     def new_user(self, ending: str = "") -> Login:
         """Creates a user who may read the table `orders`."""
@@ -92,7 +107,10 @@ class Database(ABC):
         return login
 
     def set_password(self, login: Login) -> None:
-        self.sql(f"ALTER USER {login['username']} {'PASSWORD' if self.kind == 'postgresql' else 'IDENTIFIED BY'} '{login['password']}'")
+        self.sql(
+            f"ALTER USER {login['username']} "
+            f"{'PASSWORD' if self.kind == 'postgresql' else 'IDENTIFIED BY'} '{login['password']}'"
+        )
 
     def sql(self, *statements: str, login: dict | None = None) -> list:
         """Runs the statements and returns the rows of the last one."""
@@ -103,7 +121,8 @@ class Database(ABC):
             return [tuple(row) for row in cursor.fetchall()] if cursor.description else []
 
     def accepts(self, login: dict) -> bool:
-        """Whether a new connection with this login succeeds. A user who can log in must also be able to read `orders`.
+        """Whether a new connection with this login succeeds. A user who can log in must also be able to read
+        `orders`.
         """
         try:
             return self.sql("SELECT item FROM orders", login=login) == [("tea",)]
@@ -120,8 +139,14 @@ class Database(ABC):
     def spawn(self, *command: object) -> subprocess.Popen:
         with self.log.open("ab") as log:
             return subprocess.Popen(
-                [*map(str, command)], cwd=self.folder, env={"PATH": "/usr/bin:/bin", "TMPDIR": str(self.folder)}, stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log, **AS_USER)
+                [*map(str, command)],
+                cwd=self.folder,
+                env={"PATH": "/usr/bin:/bin", "TMPDIR": str(self.folder)},
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                **AS_USER,
+            )
 
     def initialise(self, *command: object) -> None:
         assert self.spawn(*command).wait(START_SECONDS) == 0, self.log.read_text()
@@ -165,20 +190,41 @@ class PostgreSQL(Database):
         return program(name)
 
     def set_up(self) -> None:
-        self.initialise(self.program("initdb"), "--no-sync", "--username=postgres", "--encoding=UTF8", "--auth=trust", self.data)
+        self.initialise(
+            self.program("initdb"), "--no-sync", "--username=postgres", "--encoding=UTF8", "--auth=trust", self.data
+        )
         # Only the database `dev` accepts MD5 password hashes.
         self.sql("CREATE DATABASE shop", "CREATE DATABASE dev")
         self._own_database = "shop"
-        self.sql("CREATE TABLE orders AS SELECT 'tea' AS item", f"CREATE ROLE keeper LOGIN CREATEROLE PASSWORD '{self.administrator['password']}'")
+        self.sql(
+            "CREATE TABLE orders AS SELECT 'tea' AS item",
+            f"CREATE ROLE keeper LOGIN CREATEROLE PASSWORD '{self.administrator['password']}'",
+        )
 
     def command(self, tls: bool) -> list:
         rules = self.folder / "hba.conf"
         rules.write_text(
-            "local all all trust\nhost all trusted 127.0.0.0/8 trust\nhost dev all 127.0.0.0/8 md5\nhost all all 127.0.0.0/8 scram-sha-256\n")
+            "local all all trust\nhost all trusted 127.0.0.0/8 trust\nhost dev all 127.0.0.0/8 "
+            "md5\nhost all all 127.0.0.0/8 scram-sha-256\n"
+        )
         rules.chmod(0o644)
         return [
-            self.program("postgres"), "-D", self.data, "-k", self.folder, "-h", "127.0.0.1", "-p", self.port, "--fsync=off", "--shared_buffers=8MB",
-            "--log_statement=all", f"--hba_file={rules}", f"--ssl={tls}", f"--ssl_cert_file={self.certificate}", f"--ssl_key_file={self.key}",
+            self.program("postgres"),
+            "-D",
+            self.data,
+            "-k",
+            self.folder,
+            "-h",
+            "127.0.0.1",
+            "-p",
+            self.port,
+            "--fsync=off",
+            "--shared_buffers=8MB",
+            "--log_statement=all",
+            f"--hba_file={rules}",
+            f"--ssl={tls}",
+            f"--ssl_cert_file={self.certificate}",
+            f"--ssl_key_file={self.key}",
         ]
 
     def connect(self, login: dict | None) -> Any:
@@ -186,13 +232,17 @@ class PostgreSQL(Database):
             connection = pgdb.connect(host=f"{self.folder}:{self.port}", user="postgres", database=self._own_database)
         else:
             database = login.get("dbname", "dev")
-            connection = pgdb.connect(host=f"127.0.0.1:{self.port}", user=login["username"], password=login["password"], database=database)
+            connection = pgdb.connect(
+                host=f"127.0.0.1:{self.port}", user=login["username"], password=login["password"], database=database
+            )
         connection.autocommit = True
         return connection
 
     def add(self, login: Login) -> None:
         user = '"' + login["username"].replace('"', '""') + '"'
-        self.sql(f"CREATE ROLE {user} LOGIN PASSWORD '{login['password']}' ADMIN keeper", f"GRANT SELECT ON orders TO {user}")
+        self.sql(
+            f"CREATE ROLE {user} LOGIN PASSWORD '{login['password']}' ADMIN keeper", f"GRANT SELECT ON orders TO {user}"
+        )
 
 
 class MariaDB(Database):
@@ -204,12 +254,22 @@ class MariaDB(Database):
     def set_up(self) -> None:
         self.initialise(*self.installer())
         self.sql(
-            "CREATE DATABASE shop", "CREATE TABLE shop.orders AS SELECT 'tea' AS item",
-            f"CREATE USER keeper IDENTIFIED BY '{self.administrator['password']}'", "GRANT CREATE USER ON *.* TO keeper",
-            "GRANT SELECT ON mysql.* TO keeper", "GRANT ALL ON shop.* TO keeper WITH GRANT OPTION")
+            "CREATE DATABASE shop",
+            "CREATE TABLE shop.orders AS SELECT 'tea' AS item",
+            f"CREATE USER keeper IDENTIFIED BY '{self.administrator['password']}'",
+            "GRANT CREATE USER ON *.* TO keeper",
+            "GRANT SELECT ON mysql.* TO keeper",
+            "GRANT ALL ON shop.* TO keeper WITH GRANT OPTION",
+        )
 
     def storage(self) -> list:
-        return ["--no-defaults", f"--datadir={self.data}", "--innodb-buffer-pool-size=16M", "--innodb-flush-method=nosync", "--skip-name-resolve"]
+        return [
+            "--no-defaults",
+            f"--datadir={self.data}",
+            "--innodb-buffer-pool-size=16M",
+            "--innodb-flush-method=nosync",
+            "--skip-name-resolve",
+        ]
 
     def installer(self) -> list:
         accounts = ["--auth-root-authentication-method=normal", "--skip-test-db"]
@@ -220,16 +280,27 @@ class MariaDB(Database):
 
     def command(self, tls: bool) -> list:
         return [
-            *self.server(tls), "--bind-address=127.0.0.1", f"--port={self.port}", f"--socket={self.folder}/socket", "--general-log",
-            f"--general-log-file={self.log}", *([f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"] if tls else []),
+            *self.server(tls),
+            "--bind-address=127.0.0.1",
+            f"--port={self.port}",
+            f"--socket={self.folder}/socket",
+            "--general-log",
+            f"--general-log-file={self.log}",
+            *([f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"] if tls else []),
         ]
 
     def connect(self, login: dict | None) -> Any:
         if login is None:
             return pymysql.connect(unix_socket=f"{self.folder}/socket", user="root", autocommit=True, ssl_disabled=True)
         return pymysql.connect(
-            host="127.0.0.1", port=self.port, user=login["username"], password=login["password"].encode(), database="shop", autocommit=True,
-            ssl={"ca": str(self.authority.file)})
+            host="127.0.0.1",
+            port=self.port,
+            user=login["username"],
+            password=login["password"].encode(),
+            database="shop",
+            autocommit=True,
+            ssl={"ca": str(self.authority.file)},
+        )
 
     def add(self, login: Login) -> None:
         user = "`" + login["username"].replace("`", "``") + "`"

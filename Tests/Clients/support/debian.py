@@ -1,6 +1,7 @@
 """Programs from Debian packages. The packages are unpacked rather than installed, since installing would start a
 server.
 """
+
 from __future__ import annotations
 
 import fcntl
@@ -26,8 +27,16 @@ def unpacked(*packages: str) -> Path:
             if not shutil.which("apt-get"):
                 pytest.skip(f"no apt-get here, which would download {', '.join(packages)}")
             root.mkdir(exist_ok=True)
-            if subprocess.run(["apt-get", "download", "-qq", *packages], cwd=root, stdout=subprocess.DEVNULL).returncode != 0:
-                pytest.skip(f"apt-get could not download {', '.join(packages)}: check the network, and run apt-get update as root")
+            if (
+                subprocess.run(
+                    ["apt-get", "download", "-qq", *packages], cwd=root, stdout=subprocess.DEVNULL
+                ).returncode
+                != 0
+            ):
+                pytest.skip(
+                    f"apt-get could not download {', '.join(packages)}: check the "
+                    "network, and run apt-get update as root"
+                )
             for package in root.glob("*.deb"):
                 subprocess.run(["dpkg-deb", "--extract", package, root], check=True)
                 package.unlink()
@@ -36,4 +45,8 @@ def unpacked(*packages: str) -> Path:
 
 
 def find_promtool() -> str:
-    return os.environ.get("CONCLAVE_PROMTOOL") or shutil.which("promtool") or str(unpacked("prometheus") / "usr/bin/promtool")
+    return (
+        os.environ.get("CONCLAVE_PROMTOOL")
+        or shutil.which("promtool")
+        or str(unpacked("prometheus") / "usr/bin/promtool")
+    )

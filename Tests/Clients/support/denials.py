@@ -2,6 +2,7 @@
 
 `test_denials.py` lists the operations.
 """
+
 from __future__ import annotations
 
 import json
@@ -41,7 +42,14 @@ def signed(node: Node, credentials: dict, service: str, operation: str | None, m
 
 def session(node: Node, credentials: dict, form: str) -> dict:
     """Calls STS and returns the session's credentials."""
-    answer = signed(node, credentials, "sts", None, f"Version=2011-06-15&{form}".encode(), content_type="application/x-www-form-urlencoded")
+    answer = signed(
+        node,
+        credentials,
+        "sts",
+        None,
+        f"Version=2011-06-15&{form}".encode(),
+        content_type="application/x-www-form-urlencoded",
+    )
     assert answer.status == 200, answer.body
     return dict(re.findall(r"<(AccessKeyId|SecretAccessKey|SessionToken)>([^<]+)<", answer.body.decode()))
 
@@ -68,7 +76,11 @@ class World:
         self.home, self.away = (Account(node, node.account, root) for node in regions.nodes)
         other = neighbour(regions.home)
         self.other = Account(regions.home, other.arn.split(":")[4], other.credentials)
-        wait_for(lambda: signed(regions.away, other.credentials, "kms", "ListKeys", {}).status == 200, ARRIVES_SECONDS, "the account to arrive")
+        wait_for(
+            lambda: signed(regions.away, other.credentials, "kms", "ListKeys", {}).status == 200,
+            ARRIVES_SECONDS,
+            "the account to arrive",
+        )
 
 
 @dataclass(frozen=True)
@@ -132,7 +144,8 @@ class Scenario:
         self.node = self.owner.node
         self.key = self.new_key(self.owner)
         self.arn = self.owner.sm.create_secret(
-            Name=self.name, SecretString=new_value(), ClientRequestToken=self.previous, KmsKeyId=self.key, Tags=TAGS)["ARN"]
+            Name=self.name, SecretString=new_value(), ClientRequestToken=self.previous, KmsKeyId=self.key, Tags=TAGS
+        )["ARN"]
         self.current = self.owner.sm.put_secret_value(SecretId=self.arn, SecretString=new_value())["VersionId"]
         # The secret that the resource policy is written to. For a cross-region replica, this is the primary.
         self.primary = self.arn
@@ -146,16 +159,22 @@ class Scenario:
         return [let(account, *actions) for account in (self.world.home.number, self.world.other.number)]
 
     def set_policy(self, *statements: dict) -> None:
-        self.owner.sm.put_resource_policy(SecretId=self.primary, ResourcePolicy=policy(*self.open_to_both("*"), *statements))
+        self.owner.sm.put_resource_policy(
+            SecretId=self.primary, ResourcePolicy=policy(*self.open_to_both("*"), *statements)
+        )
 
     def set_key_policy(self, *statements: dict) -> None:
-        self.key_owner.kms.put_key_policy(KeyId=self.key, PolicyName="default", Policy=policy(*self.open_to_both("kms:*"), *statements))
+        self.key_owner.kms.put_key_policy(
+            KeyId=self.key, PolicyName="default", Policy=policy(*self.open_to_both("kms:*"), *statements)
+        )
 
     def set_own_policy(self, *statements: dict) -> None:
         """Sets the caller's inline policy: full access plus `statements`."""
         iam = self.account.iam
         members = {"PolicyName": "own", "PolicyDocument": policy(EVERYTHING, *statements)}
-        iam.put_role_policy(RoleName=self.caller, **members) if self.is_role else iam.put_user_policy(UserName=self.caller, **members)
+        iam.put_role_policy(RoleName=self.caller, **members) if self.is_role else iam.put_user_policy(
+            UserName=self.caller, **members
+        )
 
     def new_user(self) -> None:
         self.caller_arn = self.account.iam.create_user(UserName=self.caller)["User"]["Arn"]
@@ -164,7 +183,9 @@ class Scenario:
 
     def new_role(self, trust: dict) -> None:
         self.is_role = True
-        self.caller_arn = self.account.iam.create_role(RoleName=self.caller, AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
+        self.caller_arn = self.account.iam.create_role(RoleName=self.caller, AssumeRolePolicyDocument=policy(trust))[
+            "Role"
+        ]["Arn"]
         self.set_own_policy()
 
     @cached_property
@@ -172,7 +193,9 @@ class Scenario:
         """The ARN of a function that can rotate the secret."""
         node = self.world.home.node
         arn = register(node, Role=make_role(node, "*"), Timeout=900)
-        node.client(service="lambda").add_permission(FunctionName=arn, StatementId="other", Action="lambda:*", Principal=self.world.other.number)
+        node.client(service="lambda").add_permission(
+            FunctionName=arn, StatementId="other", Action="lambda:*", Principal=self.world.other.number
+        )
         return arn
 
     @cached_property
@@ -194,7 +217,9 @@ class Scenario:
     def new_account_replica(self) -> tuple[str, str]:
         """Creates a cross-account replica that is not associated yet. Returns its ARN and its key."""
         key = self.new_key(self.world.other)
-        return self.world.other.sm.create_secret(Name=self.name, KmsKeyId=key, CrossAccountPrimaryARN=self.arn, Tags=TAGS)["ARN"], key
+        return self.world.other.sm.create_secret(
+            Name=self.name, KmsKeyId=key, CrossAccountPrimaryARN=self.arn, Tags=TAGS
+        )["ARN"], key
 
     def attempt(self) -> str:
         """Makes the row's call. Returns "ok", "denied", or a description of any other failure."""
@@ -217,7 +242,9 @@ class Scenario:
         code = error.get("ErrorCode") or error["__type"]
         message = error.get("Message") or error.get("message") or ""
         # Parameter Store does not pass on the reason why Secrets Manager refused.
-        return "denied" if code == "AccessDeniedException" or "AWS dependency service" in message else f"{code}: {message}"
+        return (
+            "denied" if code == "AccessDeniedException" or "AWS dependency service" in message else f"{code}: {message}"
+        )
 
 
 # ---------------------------------------------------------------- access paths
@@ -262,12 +289,17 @@ def at_region_replica(scene: Scenario) -> None:
     scene.key_owner = away
     scene.key = scene.new_key(away)
     scene.arn = scene.arn.replace(HOME, AWAY)
-    home.sm.replicate_secret_to_regions(SecretId=scene.primary, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": scene.key}])
+    home.sm.replicate_secret_to_regions(
+        SecretId=scene.primary, AddReplicaRegions=[{"Region": AWAY, "KmsKeyId": scene.key}]
+    )
 
     def has_arrived(mark: str) -> bool:
         with suppress(ClientError):
             tags = away.iam.list_user_tags(UserName=scene.caller)["Tags"]
-            return tags == [{"Key": "mark", "Value": mark}] and away.sm.describe_secret(SecretId=scene.arn).get("Description") == mark
+            return (
+                tags == [{"Key": "mark", "Value": mark}]
+                and away.sm.describe_secret(SecretId=scene.arn).get("Description") == mark
+            )
         return False
 
     def settle() -> None:
@@ -287,13 +319,21 @@ def at_account_replica(scene: Scenario) -> None:
     scene.owner = scene.key_owner = scene.account = other
     scene.arn = scene.primary = replica
     wait_for(
-        lambda: other.sm.describe_secret(SecretId=replica)["CrossAccountPrimary"]["ReplicationStatus"] == "InSync", ARRIVES_SECONDS, "the replica")
+        lambda: other.sm.describe_secret(SecretId=replica)["CrossAccountPrimary"]["ReplicationStatus"] == "InSync",
+        ARRIVES_SECONDS,
+        "the replica",
+    )
     scene.new_user()
 
 
 PATHS = {
-    "user": as_user, "console": in_console, "role": in_role, "other account": from_other_account, "step": in_rotation_step,
-    "region replica": at_region_replica, "account replica": at_account_replica,
+    "user": as_user,
+    "console": in_console,
+    "role": in_role,
+    "other account": from_other_account,
+    "step": in_rotation_step,
+    "region replica": at_region_replica,
+    "account replica": at_account_replica,
 }
 REPLICAS = ("region replica", "account replica")
 DIRECT = tuple(path for path in PATHS if path not in REPLICAS)
@@ -331,7 +371,9 @@ def in_boundary(scene: Scenario, statement: dict) -> Iterator[None]:
     iam = scene.account.iam
     kind = "role" if scene.is_role else "user"
     who = {f"{kind.title()}Name": scene.caller}
-    arn = iam.create_policy(PolicyName=new_name("boundary"), PolicyDocument=policy(EVERYTHING, statement))["Policy"]["Arn"]
+    arn = iam.create_policy(PolicyName=new_name("boundary"), PolicyDocument=policy(EVERYTHING, statement))["Policy"][
+        "Arn"
+    ]
     getattr(iam, f"put_{kind}_permissions_boundary")(PermissionsBoundary=arn, **who)
     yield
     getattr(iam, f"delete_{kind}_permissions_boundary")(**who)
@@ -364,10 +406,15 @@ def in_key_policy(scene: Scenario, statement: dict) -> Iterator[None]:
 
 
 def denials(scene: Scenario) -> Iterator[tuple[Callable[[Scenario, dict], AbstractContextManager], dict]]:
-    """Yields each Deny that must refuse the scenario's call, as a context manager that installs it, and the statement.
+    """Yields each Deny that must refuse the scenario's call, as a context manager that installs it, and the
+    statement.
     """
     row = scene.row
-    caller_places = [in_own_policy, in_boundary] + ([] if scene.is_role else [in_group]) + ([in_session_policy] if scene.assume else [])
+    caller_places = (
+        [in_own_policy, in_boundary]
+        + ([] if scene.is_role else [in_group])
+        + ([in_session_policy] if scene.assume else [])
+    )
     for action in row.actions + row.besides:
         yield from ((place, deny(action)) for place in caller_places)
     for action in row.actions:
@@ -380,7 +427,9 @@ def denials(scene: Scenario) -> Iterator[tuple[Callable[[Scenario, dict], Abstra
         yield in_own_policy, deny(action, Resource=resource)
         for tag in [] if row.of_parameter and row.is_new else tags:
             yield in_own_policy, deny(action, Condition={"StringEquals": tag})
-        resource_places = [] if row.is_new or row.of_parameter else [in_key_policy if is_key_action else in_secret_policy]
+        resource_places = (
+            [] if row.is_new or row.of_parameter else [in_key_policy if is_key_action else in_secret_policy]
+        )
         yield from ((place, deny(action)) for place in resource_places)
         for condition in row.conditions(scene):
             yield from ((place, deny(action, Condition=condition)) for place in (in_own_policy, *resource_places))

@@ -1,6 +1,7 @@
 """Programs that read `.env` files, each wrapped as a function from files to variables. A rejected file yields no
 variables.
 """
+
 from __future__ import annotations
 
 import json
@@ -18,7 +19,14 @@ OUTSIDE = {"HOME": "/home/outside", "OUTSIDE": "outside", "LC_ALL": "C.UTF-8"}
 
 
 def output(command: list, folder: Path, **more: str) -> str:
-    done = subprocess.run(list(map(str, command)), cwd=folder, env={**OUTSIDE, **more}, stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
+    done = subprocess.run(
+        list(map(str, command)),
+        cwd=folder,
+        env={**OUTSIDE, **more},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        timeout=120,
+    )
     return done.stdout.decode(errors="replace")
 
 
@@ -29,8 +37,16 @@ def shell(files: list[Path]) -> list[Variables]:
     script = 'set -a; source "$0" >&-; set +eu; for n in $(compgen -e); do printf "%s\\0%s\\0" "$n" "${!n}"; done'
 
     def read(file: Path) -> Variables:
-        words = output([shutil.which("bash"), "--norc", "--restricted", "-c", script, file.name], file.parent, PATH=str(file.parent)).split("\0")
-        return {name: value for name, value in zip(words[::2], words[1::2]) if name not in {*OUTSIDE, "PATH", "PWD", "SHLVL", "_"}}
+        words = output(
+            [shutil.which("bash"), "--norc", "--restricted", "-c", script, file.name],
+            file.parent,
+            PATH=str(file.parent),
+        ).split("\0")
+        return {
+            name: value
+            for name, value in zip(words[::2], words[1::2])
+            if name not in {*OUTSIDE, "PATH", "PWD", "SHLVL", "_"}
+        }
 
     return [read(file) for file in files]
 
@@ -56,11 +72,19 @@ def compose(files: list[Path]) -> list[Variables]:
         project.write_text(json.dumps({"services": {"app": {"image": "none", "env_file": [file.name]}}}))
         # `config` needs no Docker engine. It doubles each dollar sign in its output.
         printed = output(
-            [program, "--project-name", "test", "--file", project, "config", "--format", "json"], file.parent,
-            DOCKER_HOST=f"unix://{file.parent}/none.sock", DOCKER_CONFIG=str(file.parent))
+            [program, "--project-name", "test", "--file", project, "config", "--format", "json"],
+            file.parent,
+            DOCKER_HOST=f"unix://{file.parent}/none.sock",
+            DOCKER_CONFIG=str(file.parent),
+        )
         return json.loads(printed.replace("$$", "$"))["services"]["app"].get("environment", {}) if printed else {}
 
     return [read(file) for file in files]
 
 
-READERS: dict[str, Callable[[list[Path]], list[Variables]]] = {"shell": shell, "python-dotenv": python_dotenv, "node": node, "compose": compose}
+READERS: dict[str, Callable[[list[Path]], list[Variables]]] = {
+    "shell": shell,
+    "python-dotenv": python_dotenv,
+    "node": node,
+    "compose": compose,
+}

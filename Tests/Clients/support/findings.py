@@ -1,4 +1,5 @@
 """Helpers that observe findings as an operator does: in `conclave status`, in the metric and in the log."""
+
 from __future__ import annotations
 
 import json
@@ -34,7 +35,11 @@ def warnings(node: Node) -> list[dict]:
 
 # Returns the matching findings in `conclave status`.
 def shown(node: Node, code: str, subject: str | None = None) -> list[dict]:
-    return [finding for finding in status(node)["findings"] if finding["code"] == code and subject in (None, finding["subject"])]
+    return [
+        finding
+        for finding in status(node)["findings"]
+        if finding["code"] == code and subject in (None, finding["subject"])
+    ]
 
 
 # Returns the number of findings with this code, according to the metric.
@@ -44,7 +49,11 @@ def counted(node: Node, code: str) -> float:
 
 def logged(node: Node, code: str | None = None, subject: str | None = None) -> list[dict]:
     """Returns the log lines about findings, across all restarts."""
-    lines = [json.loads(line) for line in node.log.read_text(errors="replace").splitlines() if '"a finding ' in line and line.endswith("}")]
+    lines = [
+        json.loads(line)
+        for line in node.log.read_text(errors="replace").splitlines()
+        if '"a finding ' in line and line.endswith("}")
+    ]
     return [line for line in lines if code in (None, line["code"]) and subject in (None, line.get("subject"))]
 
 
@@ -53,7 +62,9 @@ def _is_open_in_log(node: Node, code: str, subject: str | None) -> bool:
     return any(message != ENDS for message in last.values())
 
 
-def wait_for_finding(node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False) -> dict:
+def wait_for_finding(
+    node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False
+) -> dict:
     """Waits until `conclave status` shows the finding on `node`, and returns it.
 
     One of `seen_by` (by default `node`) must also have the finding in its metric and its log. With `confidential`, the
@@ -63,17 +74,28 @@ def wait_for_finding(node: Node, code: str, subject: str | None = None, *, seen_
     name = f"{code} ({subject})" if subject else code
 
     def is_reported() -> bool:
-        return any(_is_open_in_log(witness, code, None if confidential else subject) and counted(witness, code) for witness in seen_by or [node])
+        return any(
+            _is_open_in_log(witness, code, None if confidential else subject) and counted(witness, code)
+            for witness in seen_by or [node]
+        )
 
     wait_for(is_reported, SECONDS, f"{name} in the log and the metric", every=0.25)
-    finding = wait_for(lambda: shown(node, code, subject), deadline - time.monotonic(), f"{name} in conclave status", every=0.5)[0]
+    finding = wait_for(
+        lambda: shown(node, code, subject), deadline - time.monotonic(), f"{name} in conclave status", every=0.5
+    )[0]
     assert all(finding[member] for member in ("severity", "subject", "since", "text", "advice")), finding
     if confidential:
-        assert all("count" in line and not {"subject", "text"} & set(line) for witness in seen_by or [node] for line in logged(witness, code))
+        assert all(
+            "count" in line and not {"subject", "text"} & set(line)
+            for witness in seen_by or [node]
+            for line in logged(witness, code)
+        )
     return finding
 
 
-def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False) -> None:
+def wait_for_no_finding(
+    node: Node, code: str, subject: str | None = None, *, seen_by: Sequence[Node] = (), confidential: bool = False
+) -> None:
     """Waits until `conclave status` no longer shows the finding, a log records its end, and no metric counts it.
 
     The node that logs the end must not have restarted since the finding began.
@@ -89,7 +111,9 @@ def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, se
         others = shown(node, code)
         if any(subject in (None, finding["subject"]) for finding in others):
             return False
-        return all(counted(witness, code) <= sum(finding.get("count", 1) for finding in others) for witness in witnesses)
+        return all(
+            counted(witness, code) <= sum(finding.get("count", 1) for finding in others) for witness in witnesses
+        )
 
     if not confidential or subject is None:
         wait_for(lambda: any(map(has_ended, witnesses)), SECONDS, f"the end of {name} in the log", every=0.25)
@@ -98,7 +122,7 @@ def wait_for_no_finding(node: Node, code: str, subject: str | None = None, *, se
 
 def follow(finding: dict, its_node: Node | None = None) -> str:
     """Runs the command at the end of the finding's advice."""
-    command = shlex.split(finding["advice"][finding["advice"].rindex("conclave "):])[1:]
+    command = shlex.split(finding["advice"][finding["advice"].rindex("conclave ") :])[1:]
     done = conclave(*(its_node.data if its_node and word == "ITS_DIRECTORY" else word for word in command))
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout

@@ -1,4 +1,5 @@
 """Helpers to register rotation functions as users do, and to act as their runner from a test."""
+
 from __future__ import annotations
 
 import io
@@ -33,19 +34,37 @@ def make_role(node: Any, actions: Any = "secretsmanager:*", resources: Any = "*"
     iam = node.client(service="iam")
     name = new_name("role")
     arn: str = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(TRUST))["Role"]["Arn"]
-    iam.put_role_policy(RoleName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": resources}))
+    iam.put_role_policy(
+        RoleName=name,
+        PolicyName="work",
+        PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": resources}),
+    )
     return arn
 
 
-def register(node: Any, handler: str = "conclave.generated", *, code: bytes | None = None, variables: dict | None = None, **members: Any) -> str:
-    """Creates a function that Secrets Manager may invoke, and returns its ARN. `members` are passed to CreateFunction.
+def register(
+    node: Any,
+    handler: str = "conclave.generated",
+    *,
+    code: bytes | None = None,
+    variables: dict | None = None,
+    **members: Any,
+) -> str:
+    """Creates a function that Secrets Manager may invoke, and returns its ARN. `members` are passed to
+    CreateFunction.
     """
     functions = node.client(service="lambda")
     members = {"FunctionName": new_name("function"), "Runtime": "provided.al2023", "Timeout": 30, **members}
     members["Role"] = members.get("Role") or make_role(node)
-    made = functions.create_function(Handler=handler, Code={"ZipFile": code} if code else {}, Environment={"Variables": variables or {}}, **members)
+    made = functions.create_function(
+        Handler=handler, Code={"ZipFile": code} if code else {}, Environment={"Variables": variables or {}}, **members
+    )
     functions.add_permission(
-        FunctionName=made["FunctionArn"], StatementId="for-rotation", Action="lambda:InvokeFunction", Principal="secretsmanager.amazonaws.com")
+        FunctionName=made["FunctionArn"],
+        StatementId="for-rotation",
+        Action="lambda:InvokeFunction",
+        Principal="secretsmanager.amazonaws.com",
+    )
     return made["FunctionArn"]
 
 
@@ -54,7 +73,9 @@ def user_clients(node: Any, *actions: str) -> Any:
     iam = node.client(service="iam")
     name = new_name("user")
     iam.create_user(UserName=name)
-    iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))
+    iam.put_user_policy(
+        UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"})
+    )
     key = iam.create_access_key(UserName=name)["AccessKey"]
     keys = {"aws_access_key_id": key["AccessKeyId"], "aws_secret_access_key": key["SecretAccessKey"]}
     return lambda service="secretsmanager": node.client(service=service, **keys)
@@ -82,14 +103,20 @@ def wait_for_event(node: Any, secret: str, version: str, *kinds: str, seconds: f
     """
 
     def found() -> list[dict]:
-        return [event for event in rotation(node, secret)["Events"] if event["VersionId"] == version and event["Kind"] in kinds]
+        return [
+            event
+            for event in rotation(node, secret)["Events"]
+            if event["VersionId"] == version and event["Kind"] in kinds
+        ]
 
     return wait_for(found, seconds, f"{kinds} in the rotation of {secret}", every=0.1)[-1]
 
 
 def command(node: Any, *arguments: object) -> subprocess.CompletedProcess:
     """Runs `conclave ...` with the environment of an AWS client."""
-    return subprocess.run([executable(), *map(str, arguments)], env=node.client_environment(), capture_output=True, text=True, timeout=120)
+    return subprocess.run(
+        [executable(), *map(str, arguments)], env=node.client_environment(), capture_output=True, text=True, timeout=120
+    )
 
 
 class Turn:
@@ -104,7 +131,11 @@ class Turn:
         """Returns a boto3 client with the function's credentials."""
         key = self.invocation["Credentials"]
         return self.node.client(
-            aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"], aws_session_token=key["SessionToken"], **options)
+            aws_access_key_id=key["AccessKeyId"],
+            aws_secret_access_key=key["SecretAccessKey"],
+            aws_session_token=key["SessionToken"],
+            **options,
+        )
 
     def work(self, value: str) -> Turn:
         """Makes the change to the secret that a rotation function makes in this step."""
@@ -112,19 +143,32 @@ class Turn:
         token = self.event["ClientRequestToken"]
         if self.event["Step"] == "createSecret":
             self.client().put_secret_value(
-                SecretId=secret, ClientRequestToken=token, SecretString=value, VersionStages=["AWSPENDING"],
-                RotationToken=self.event["RotationToken"])
+                SecretId=secret,
+                ClientRequestToken=token,
+                SecretString=value,
+                VersionStages=["AWSPENDING"],
+                RotationToken=self.event["RotationToken"],
+            )
         if self.event["Step"] == "finishSecret":
             client = self.client()
             old = client.get_secret_value(SecretId=secret)["VersionId"]
-            client.update_secret_version_stage(SecretId=secret, VersionStage="AWSCURRENT", MoveToVersionId=token, RemoveFromVersionId=old)
+            client.update_secret_version_stage(
+                SecretId=secret, VersionStage="AWSCURRENT", MoveToVersionId=token, RemoveFromVersionId=old
+            )
         return self
 
     def end(self, error: str | None = None) -> None:
         payload = {"errorType": "Error", "errorMessage": error} if error else None
-        call(self.node, "CompleteInvocation", Id=self.invocation["Id"], IsError=bool(error), Payload=json.dumps(payload))
+        call(
+            self.node, "CompleteInvocation", Id=self.invocation["Id"], IsError=bool(error), Payload=json.dumps(payload)
+        )
 
 
 def receive(node: Any, function: str, *, wait: int = 0, receipt: str | None = None) -> list[dict]:
-    members = {"ReceiptId": receipt or new_token(), "Functions": [function.split(":")[-1]], "WaitSeconds": wait, "Runner": "by-hand"}
+    members = {
+        "ReceiptId": receipt or new_token(),
+        "Functions": [function.split(":")[-1]],
+        "WaitSeconds": wait,
+        "Runner": "by-hand",
+    }
     return call(node, "ReceiveInvocations", **members)["Invocations"]

@@ -1,4 +1,5 @@
 """Overrides host names for one process by mounting another file over its /etc/hosts."""
+
 from __future__ import annotations
 
 import subprocess
@@ -7,7 +8,12 @@ from pathlib import Path
 
 def can_change_hosts() -> bool:
     try:
-        return subprocess.run(["unshare", "--mount", "mount", "--bind", "/dev/null", "/etc/hosts"], capture_output=True).returncode == 0
+        return (
+            subprocess.run(
+                ["unshare", "--mount", "mount", "--bind", "/dev/null", "/etc/hosts"], capture_output=True
+            ).returncode
+            == 0
+        )
     except OSError:
         return False
 

@@ -1,4 +1,5 @@
 """Creates an account's users, groups, roles and policies for a release fixture, and reads them back for comparison."""
+
 from __future__ import annotations
 
 import json
@@ -29,8 +30,11 @@ def document(action: str, **more: Any) -> str:
 def as_somebody(node: Node, credentials: dict, service: str = "secretsmanager") -> Any:
     """Returns a client for credentials in the format that IAM and STS return."""
     return node.client(
-        service=service, aws_access_key_id=credentials["AccessKeyId"], aws_secret_access_key=credentials["SecretAccessKey"],
-        aws_session_token=credentials.get("SessionToken"))
+        service=service,
+        aws_access_key_id=credentials["AccessKeyId"],
+        aws_secret_access_key=credentials["SecretAccessKey"],
+        aws_session_token=credentials.get("SessionToken"),
+    )
 
 
 def fill(node: Node, folder: Path) -> dict:
@@ -43,19 +47,33 @@ def fill(node: Node, folder: Path) -> dict:
 
     def command(*arguments: object) -> dict:
         output = subprocess.run(
-            [node.binary, *map(str, arguments), "--data-dir", node.data, "--format", "json"], check=True, capture_output=True, text=True).stdout
+            [node.binary, *map(str, arguments), "--data-dir", node.data, "--format", "json"],
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout
         answer: dict = json.loads(output)
         return answer
 
     # Versioned policies, and the users and groups that they are attached to.
     everything = document("secretsmanager:*", Resource="*")
-    managed = iam.create_policy(PolicyName="managed", Path="/path/", Description="text", PolicyDocument=everything, Tags=[{"Key": "k", "Value": "v"}])
+    managed = iam.create_policy(
+        PolicyName="managed",
+        Path="/path/",
+        Description="text",
+        PolicyDocument=everything,
+        Tags=[{"Key": "k", "Value": "v"}],
+    )
     managed = managed["Policy"]["Arn"]
-    iam.create_policy_version(PolicyArn=managed, PolicyDocument=document("secretsmanager:*", Resource=["*"]), SetAsDefault=True)
+    iam.create_policy_version(
+        PolicyArn=managed, PolicyDocument=document("secretsmanager:*", Resource=["*"]), SetAsDefault=True
+    )
     iam.create_policy_version(PolicyArn=managed, PolicyDocument=document("secretsmanager:Get*", Resource="*"))
     iam.delete_policy_version(PolicyArn=managed, VersionId="v1")
     for user in ("ann", "bob", "gone"):
-        iam.create_user(UserName=user, Path="/people/", PermissionsBoundary=managed, Tags=[{"Key": "team", "Value": user}])
+        iam.create_user(
+            UserName=user, Path="/people/", PermissionsBoundary=managed, Tags=[{"Key": "team", "Value": user}]
+        )
     key, other = (iam.create_access_key(UserName="ann")["AccessKey"] for _ in range(2))
     iam.update_access_key(UserName="ann", AccessKeyId=other["AccessKeyId"], Status="Inactive")
     iam.attach_user_policy(UserName="ann", PolicyArn=managed)
@@ -72,15 +90,22 @@ def fill(node: Node, folder: Path) -> dict:
     neighbour = command("account", "create", "000000000042", "--name", "neighbour")
     provider = IdentityProvider(folder, "provider.example.org")
     provider_arn = iam.create_open_id_connect_provider(
-        Url=provider.url, ClientIDList=["sts.amazonaws.com"], ThumbprintList=["0" * 40], Tags=[{"Key": "k", "Value": "v"}],
+        Url=provider.url,
+        ClientIDList=["sts.amazonaws.com"],
+        ThumbprintList=["0" * 40],
+        Tags=[{"Key": "k", "Value": "v"}],
     )["OpenIDConnectProviderArn"]
     command("access", "provider-keys", provider_arn, provider.key_set)
     trust = {"AWS": [f"arn:aws:iam::{node.account}:user/people/ann", "000000000042"]}
-    role = iam.create_role(RoleName="role", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal=trust), Description="text")["Role"]["Arn"]
+    role = iam.create_role(
+        RoleName="role", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal=trust), Description="text"
+    )["Role"]["Arn"]
     iam.put_role_policy(RoleName="role", PolicyName="inline", PolicyDocument=everything)
     iam.create_role(
-        RoleName="pod", MaxSessionDuration=7200,
-        AssumeRolePolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": provider_arn}))
+        RoleName="pod",
+        MaxSessionDuration=7200,
+        AssumeRolePolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": provider_arn}),
+    )
     iam.create_instance_profile(InstanceProfileName="profile")
     iam.add_role_to_instance_profile(InstanceProfileName="profile", RoleName="role")
     iam.create_account_alias(AccountAlias="first")
@@ -89,7 +114,9 @@ def fill(node: Node, folder: Path) -> dict:
     # Writes by the user, a role session and the other account.
     secret = secrets.create_secret(Name="shared", SecretString="a")["ARN"]
     secrets.put_resource_policy(
-        SecretId="shared", ResourcePolicy=document("secretsmanager:*", Resource="*", Principal={"AWS": ["000000000042", role]}))
+        SecretId="shared",
+        ResourcePolicy=document("secretsmanager:*", Resource="*", Principal={"AWS": ["000000000042", role]}),
+    )
     session = as_somebody(node, key, "sts").assume_role(RoleArn=role, RoleSessionName="session")["Credentials"]
     other_root = {"AccessKeyId": neighbour["access_key_id"], "SecretAccessKey": neighbour["secret_access_key"]}
     for client in (as_somebody(node, key), as_somebody(node, session), as_somebody(node, other_root)):
@@ -97,8 +124,10 @@ def fill(node: Node, folder: Path) -> dict:
         client.update_secret(SecretId=secret, Description="other")
     command("account", "disable", "000000000042")
     wait_for(
-        lambda: iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"].get("LastUsedDate"), 30,
-        "the use of the key to be written down")
+        lambda: iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"].get("LastUsedDate"),
+        30,
+        "the use of the key to be written down",
+    )
     return {member: key[member] for member in ("AccessKeyId", "SecretAccessKey")}
 
 
@@ -115,6 +144,8 @@ def everybody(node: Node) -> dict:
     providers = [provider["Arn"] for provider in iam.list_open_id_connect_providers()["OpenIDConnectProviderList"]]
     return found | {
         "keys": {user: iam.list_access_keys(UserName=user)["AccessKeyMetadata"] for user in users},
-        "providers": {arn: comparable(iam.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)) for arn in providers},
+        "providers": {
+            arn: comparable(iam.get_open_id_connect_provider(OpenIDConnectProviderArn=arn)) for arn in providers
+        },
         "aliases": iam.list_account_aliases()["AccountAliases"],
     }

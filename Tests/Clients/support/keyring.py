@@ -1,6 +1,7 @@
 """Reads key formats independently of Conclave's code, to show what a node's owner can recover with its files and seal
 key.
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -24,7 +25,10 @@ WRAPPED_BYTES = 16 + 12 + 32 + 16
 
 
 def fields(*parts: bytes | str) -> bytes:
-    return b"".join(len(part).to_bytes(4, "big") + part for part in (part.encode() if isinstance(part, str) else part for part in parts))
+    return b"".join(
+        len(part).to_bytes(4, "big") + part
+        for part in (part.encode() if isinstance(part, str) else part for part in parts)
+    )
 
 
 def derive(key: bytes, purpose: str, salt: bytes) -> bytes:
@@ -41,7 +45,7 @@ def unwrap(content: bytes, reference: str, key: bytes, cluster: str, purpose: st
     """
     bound = b"conclave-aad-v1" + fields(cluster, purpose, reference, *place)
     for found in re.finditer(re.escape(header(reference)), content):
-        body = content[found.end():found.end() + WRAPPED_BYTES].ljust(WRAPPED_BYTES)
+        body = content[found.end() : found.end() + WRAPPED_BYTES].ljust(WRAPPED_BYTES)
         try:
             return AESGCM(derive(key, purpose, body[:16])).decrypt(body[16:28], body[28:], bound)
         except InvalidTag:
@@ -54,7 +58,11 @@ def peek(body: bytes, key: bytes, purpose: str) -> bytes:
 
     GCM without its tag is counter mode, starting at 2.
     """
-    return Cipher(algorithms.AES(derive(key, purpose, body[:16])), modes.CTR(body[16:28] + b"\0\0\0\2")).decryptor().update(body[28:])
+    return (
+        Cipher(algorithms.AES(derive(key, purpose, body[:16])), modes.CTR(body[16:28] + b"\0\0\0\2"))
+        .decryptor()
+        .update(body[28:])
+    )
 
 
 class Keys:
@@ -71,9 +79,15 @@ class Keys:
         wrapped = file.read()
         root = f"root/{root_id.decode()}"
         self.held = {root: self._root(sealed, fields(cluster, root_id))}
-        for name in dict.fromkeys(re.findall(r"\0\0\0.((?:domain|aws|kek)/[a-z/]*\d+)\0", wrapped.decode("latin-1"), re.S)):
+        for name in dict.fromkeys(
+            re.findall(r"\0\0\0.((?:domain|aws|kek)/[a-z/]*\d+)\0", wrapped.decode("latin-1"), re.S)
+        ):
             purpose = "domain-key" if name.startswith("domain/") else "key-encryption-key"
-            self.held[name] = next(filter(None, [unwrap(wrapped, above, key, self.cluster, purpose, name) for above, key in self.held.items()]))
+            self.held[name] = next(
+                filter(
+                    None, [unwrap(wrapped, above, key, self.cluster, purpose, name) for above, key in self.held.items()]
+                )
+            )
 
     def _root(self, sealed: bytes, context: bytes) -> bytes:
         seal = (self._data / "seal.key").read_bytes()
@@ -81,7 +95,11 @@ class Keys:
         keys = [seal]
         for sender in re.findall(b"(.{32})" + re.escape(header("seal/file")), sealed, re.S):
             shared = pair.exchange(X25519PublicKey.from_public_bytes(sender))
-            keys.append(HKDF(SHA256(), 32, sender + pair.public_key().public_bytes_raw(), b"conclave/v1/seal-recipient").derive(shared))
+            keys.append(
+                HKDF(SHA256(), 32, sender + pair.public_key().public_bytes_raw(), b"conclave/v1/seal-recipient").derive(
+                    shared
+                )
+            )
         return next(filter(None, (unwrap(sealed, "seal/file", key, "", "root-key", context) for key in keys)))
 
     @property
@@ -99,7 +117,9 @@ class Keys:
             for pattern, purpose in ((rb"\x01\x01\x08domain/\d", "log-entry"), (row, "record")):
                 for found in re.finditer(pattern, content, re.S):
                     for key in self.held.values():
-                        if self._take(reference, peek(content[found.end():found.end() + 8192].ljust(28), key, purpose)):
+                        if self._take(
+                            reference, peek(content[found.end() : found.end() + 8192].ljust(28), key, purpose)
+                        ):
                             return True
         return False
 
@@ -115,7 +135,10 @@ class Keys:
         """Whether any held key unwraps the data key of `version`, whose header names `reference`."""
         place = ("SecretARN", version["ARN"], "SecretVersionId", version["VersionId"])
         return any(
-            unwrap(content, reference, key, self.cluster, "data-key", *place) for content in contents(self._data) for key in self.held.values())
+            unwrap(content, reference, key, self.cluster, "data-key", *place)
+            for content in contents(self._data)
+            for key in self.held.values()
+        )
 
     def found_in(self, pieces: Iterator[bytes]) -> set[str]:
         """Returns the names of the keys that occur in `pieces`: raw, in hexadecimal, or as an HMAC's inner state."""
@@ -133,7 +156,9 @@ def inner_state(key: bytes) -> bytes:
 
 def trimmed(content: bytes) -> bytes:
     """Drops all-zero pages, which make up most of log segments and stacks."""
-    return b"".join(page for start in range(0, len(content), 4096) if (page := content[start:start + 4096]) != bytes(4096))
+    return b"".join(
+        page for start in range(0, len(content), 4096) if (page := content[start : start + 4096]) != bytes(4096)
+    )
 
 
 def contents(directory: Path) -> Iterator[bytes]:

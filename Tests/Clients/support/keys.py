@@ -1,4 +1,5 @@
 """Helpers that create KMS keys, and principals that use them."""
+
 from __future__ import annotations
 
 import json
@@ -37,7 +38,12 @@ def delete_now(node: Node, key: str) -> None:
     """Deletes a key without a waiting period. The node must run with the options in `SHORT`."""
     kms = node.client(service="kms", check_parameters=False)
     kms.schedule_key_deletion(KeyId=key, PendingWindowInDays=0)
-    wait_for(lambda: outcome(kms.describe_key, KeyId=key) == "NotFoundException", 60, "the leader to delete the key", every=0.2)
+    wait_for(
+        lambda: outcome(kms.describe_key, KeyId=key) == "NotFoundException",
+        60,
+        "the leader to delete the key",
+        every=0.2,
+    )
 
 
 def outcome(call: Any, **members: Any) -> str:
@@ -57,13 +63,18 @@ class Identity:
 
 
 def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
-    """Creates a user whose inline policy allows `actions`. `of` is the root of another account to create the user in.
+    """Creates a user whose inline policy allows `actions`. `of` is the root of another account to create the
+    user in.
     """
     iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
     name = new_name("user")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
     if actions:
-        iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}))
+        iam.put_user_policy(
+            UserName=name,
+            PolicyName="work",
+            PolicyDocument=policy({"Effect": "Allow", "Action": actions, "Resource": "*"}),
+        )
     return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
 
 

@@ -3,6 +3,7 @@
 It runs in its own namespaces: its root user is not the host's, its network is isolated, and it creates no cgroups.
 Network policies are stored but not enforced.
 """
+
 from __future__ import annotations
 
 import json
@@ -62,14 +63,22 @@ class Kubernetes:
         return run(*self._as_administrator(script), cwd=cwd, env=self._environment | variables)
 
     @contextmanager
-    def background(self, name: str, script: str, cwd: Path | None = None, **variables: str) -> Iterator[subprocess.Popen]:
+    def background(
+        self, name: str, script: str, cwd: Path | None = None, **variables: str
+    ) -> Iterator[subprocess.Popen]:
         """Like `shell`, but runs in the background with its output in NAME.log. On exit, kills the script and its
         children.
         """
         with (self.folder / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
-                self._as_administrator(script), cwd=cwd, env=self._environment | variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True)
+                self._as_administrator(script),
+                cwd=cwd,
+                env=self._environment | variables,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
         try:
             yield process
         finally:
@@ -82,20 +91,37 @@ class Kubernetes:
 
     def load_image(self, archive: Path) -> None:
         with archive.open("rb") as content:
-            subprocess.run(self._inside("ctr", "--namespace=k8s.io", "images", "import", "-"), stdin=content, stdout=subprocess.DEVNULL, check=True)
+            subprocess.run(
+                self._inside("ctr", "--namespace=k8s.io", "images", "import", "-"),
+                stdin=content,
+                stdout=subprocess.DEVNULL,
+                check=True,
+            )
 
     def add_volumes(self, count: int) -> None:
         """Adds empty 10 GiB volumes for claims without a storage class. Each volume serves one claim."""
-        here = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}
+        here = {
+            "required": {
+                "nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]
+            }
+        }
         paths = [self.folder / f"volume-{self._volumes + number}" for number in range(count)]
         self._volumes += count
         run(*self._inside("mkdir", *paths))
         spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "nodeAffinity": here}
         volumes = [
-            {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": path.name}, "spec": {**spec, "local": {"path": str(path)}}}
+            {
+                "apiVersion": "v1",
+                "kind": "PersistentVolume",
+                "metadata": {"name": path.name},
+                "spec": {**spec, "local": {"path": str(path)}},
+            }
             for path in paths
         ]
-        self.shell(f"kubectl create --filename={self._write('volumes.json', {'apiVersion': 'v1', 'kind': 'List', 'items': volumes})}")
+        self.shell(
+            "kubectl create "
+            f"--filename={self._write('volumes.json', {'apiVersion': 'v1', 'kind': 'List', 'items': volumes})}"
+        )
 
     def start(self) -> None:
         run("apt-get", "download", "--quiet", *DEBIAN_PROGRAMS, cwd=self.folder)
@@ -117,13 +143,26 @@ class Kubernetes:
     @property
     def _environment(self) -> dict[str, str]:
         return {
-            "PATH": f"{Path(sys.executable).parent}:{self._programs}/bin:{self._helm}/bin:{SYSTEM_PATH}", "HOME": str(self.folder / "home"),
-            "KUBECONFIG": str(self.folder / "home/kubeconfig"), "AWS_EC2_METADATA_DISABLED": "true",
+            "PATH": f"{Path(sys.executable).parent}:{self._programs}/bin:{self._helm}/bin:{SYSTEM_PATH}",
+            "HOME": str(self.folder / "home"),
+            "KUBECONFIG": str(self.folder / "home/kubeconfig"),
+            "AWS_EC2_METADATA_DISABLED": "true",
         }
 
     def _as_administrator(self, script: str) -> list[str]:
         script = f"mount --bind {self.folder}/resolv.conf /etc/resolv.conf\n{script}"
-        return ["nsenter", f"--target={self._init}", "--net", "unshare", "--mount", "bash", "-eo", "pipefail", "-c", script]
+        return [
+            "nsenter",
+            f"--target={self._init}",
+            "--net",
+            "unshare",
+            "--mount",
+            "bash",
+            "-eo",
+            "pipefail",
+            "-c",
+            script,
+        ]
 
     def _write(self, name: str, content: str | dict) -> Path:
         (self.folder / name).write_text(content if isinstance(content, str) else json.dumps(content))
@@ -131,7 +170,15 @@ class Kubernetes:
 
     def _inside(self, *command: object) -> list[str]:
         path = f"{self.folder}/debian/usr/bin:{self.folder}/programs/bin:{SYSTEM_PATH}"
-        return ["nsenter", f"--target={self._init}", "--all", "env", "--ignore-environment", f"PATH={path}", *map(str, command)]
+        return [
+            "nsenter",
+            f"--target={self._init}",
+            "--all",
+            "env",
+            "--ignore-environment",
+            f"PATH={path}",
+            *map(str, command),
+        ]
 
     def _spawn(self, name: str, command: list[str]) -> None:
         with (self.folder / f"{name}.log").open("wb") as log:
@@ -156,9 +203,17 @@ class Kubernetes:
         openssl("genrsa", "-out", self.folder / "accounts.key", 2048)
         self._write("tokens.csv", f"{token},admin,admin,system:masters\n")
         configuration = {
-            "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "clusters": [{"name": "test", "cluster": {"server": f"https://{ADDRESS}:6443", "certificate-authority": str(authority.file)}}],
-            "users": [{"name": "admin", "user": {"token": token}}], "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
+            "apiVersion": "v1",
+            "kind": "Config",
+            "current-context": "test",
+            "clusters": [
+                {
+                    "name": "test",
+                    "cluster": {"server": f"https://{ADDRESS}:6443", "certificate-authority": str(authority.file)},
+                }
+            ],
+            "users": [{"name": "admin", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
         }
         (self.folder / "home").mkdir()
         for name in ("kubeconfig", "home/kubeconfig"):
@@ -170,9 +225,13 @@ class Kubernetes:
         run("chown", "--recursive", f"{ROOT_ID}:{ROOT_ID}", self.folder)
         # Bind-mount the programs, since the namespace's root may be unable to reach their directory. An init process
         # that ignores SIGCHLD leaves no zombies.
-        first = "unshare --user --net --mount --uts --ipc --pid --fork --kill-child env --ignore-signal=CHLD sleep infinity"
+        first = (
+            "unshare --user --net --mount --uts --ipc --pid --fork --kill-child env --ignore-signal=CHLD sleep infinity"
+        )
         script = f'mount --bind -o ro "$0" "$1" && exec {first}'
-        self._spawn("namespaces", ["unshare", "--mount", "sh", "-c", script, str(self._programs), str(self.folder / "programs")])
+        self._spawn(
+            "namespaces", ["unshare", "--mount", "sh", "-c", script, str(self._programs), str(self.folder / "programs")]
+        )
         parent = self._processes["namespaces"].pid
 
         def sleeper() -> int:
@@ -182,7 +241,11 @@ class Kubernetes:
         self._init = wait_for(sleeper, 30, "the namespaces")
         for name in ("uid_map", "gid_map"):
             Path(f"/proc/{self._init}/{name}").write_text(f"0 {ROOT_ID} {ROOT_ID}\n")
-        run(*self._inside("sh", "-ec", f"""
+        run(
+            *self._inside(
+                "sh",
+                "-ec",
+                f"""
             mount -t proc proc /proc
             for folder in /run /var/lib /var/log; do mount -t tmpfs tmpfs $folder; done
             mount --make-rshared /
@@ -192,21 +255,39 @@ class Kubernetes:
             ip address add {ADDRESS}/24 dev cni0
             ip link set cni0 up
             ip route add {SERVICES} dev cni0
-        """))
+        """,
+            )
+        )
 
     def _start_control_plane(self) -> None:
         folder = self.folder
         self._serve("etcd", "--data-dir=/var/lib/etcd")
         self._serve(
-            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--bind-address={ADDRESS}", f"--advertise-address={ADDRESS}",
-            f"--tls-cert-file={folder}/server.pem", f"--tls-private-key-file={folder}/server.key",
-            f"--token-auth-file={folder}/tokens.csv", "--authorization-mode=RBAC", f"--service-cluster-ip-range={SERVICES}",
-            "--api-audiences=https://kubernetes.default.svc.cluster.local,k3s",  # Two audiences, as on k3s, RKE2 and AKS.
-            "--service-account-issuer=https://kubernetes.default.svc.cluster.local", f"--service-account-key-file={folder}/accounts.key",
-            f"--service-account-signing-key-file={folder}/accounts.key", "--kubelet-preferred-address-types=InternalIP")
+            "kube-apiserver",
+            "--etcd-servers=http://127.0.0.1:2379",
+            f"--bind-address={ADDRESS}",
+            f"--advertise-address={ADDRESS}",
+            f"--tls-cert-file={folder}/server.pem",
+            f"--tls-private-key-file={folder}/server.key",
+            f"--token-auth-file={folder}/tokens.csv",
+            "--authorization-mode=RBAC",
+            f"--service-cluster-ip-range={SERVICES}",
+            (
+                "--api-audiences=https://kubernetes.default.svc.cluster.local,k3s"
+            ),  # Two audiences, as on k3s, RKE2 and AKS.
+            "--service-account-issuer=https://kubernetes.default.svc.cluster.local",
+            f"--service-account-key-file={folder}/accounts.key",
+            f"--service-account-signing-key-file={folder}/accounts.key",
+            "--kubelet-preferred-address-types=InternalIP",
+        )
         self._wait("kubectl get --raw /readyz", "the API server")
         common = (f"--kubeconfig={folder}/kubeconfig", "--secure-port=0", "--leader-elect=false")
-        self._serve("kube-controller-manager", *common, f"--root-ca-file={folder}/authority.pem", f"--flex-volume-plugin-dir={folder}/plugins")
+        self._serve(
+            "kube-controller-manager",
+            *common,
+            f"--root-ca-file={folder}/authority.pem",
+            f"--flex-volume-plugin-dir={folder}/plugins",
+        )
         self._serve("kube-scheduler", *common)
 
     def _start_node(self) -> None:
@@ -215,7 +296,12 @@ class Kubernetes:
         addresses = {"type": "host-local", "subnet": PODS, "routes": [{"dst": "0.0.0.0/0"}]}
         bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True, "hairpinMode": True, "ipam": addresses}
         self._write("cni/pods.conflist", {"cniVersion": "0.4.0", "name": "pods", "plugins": [bridge]})
-        self._serve("containerd", "--config", self._write("containerd.toml", f"""
+        self._serve(
+            "containerd",
+            "--config",
+            self._write(
+                "containerd.toml",
+                f"""
             version = 2
             root = "{folder}/containerd"
             [plugins."io.containerd.grpc.v1.cri"]
@@ -225,32 +311,88 @@ class Kubernetes:
             restrict_oom_score_adj = true
             disable_hugetlb_controller = true
             cni = {{bin_dir = "{folder}/debian/usr/lib/cni", conf_dir = "{folder}/cni"}}
-        """))
+        """,
+            ),
+        )
         self._wait(" ".join(self._inside("ctr", "version")), "containerd")
         self.load_image(self._make_pause_image())
-        self._serve("kubelet", f"--kubeconfig={folder}/kubeconfig", f"--node-ip={ADDRESS}", "--config", self._write("kubelet.json", {
-            "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "featureGates": {"KubeletInUserNamespace": True},
-            "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "failSwapOn": False, "localStorageCapacityIsolation": False,
-            "resolvConf": "", "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "volumePluginDir": f"{folder}/plugins",
-            "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}, "authorization": {"mode": "AlwaysAllow"},
-            # Keep images and pods, however full the host's disk is.
-            "imageGCHighThresholdPercent": 100, "evictionHard": {"memory.available": "1Mi"},
-        }))
-        self._serve("coredns", "-conf", self._write(
-            "Corefile", f".:53 {{\nbind {ADDRESS}\nkubernetes cluster.local {{\nkubeconfig {folder}/kubeconfig test\n}}\n}}\n"))
         self._serve(
-            "kube-proxy", f"--kubeconfig={folder}/kubeconfig", "--proxy-mode=iptables", "--masquerade-all", "--conntrack-max-per-core=0",
-            "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0", "--feature-gates=KubeletInUserNamespace=true")
+            "kubelet",
+            f"--kubeconfig={folder}/kubeconfig",
+            f"--node-ip={ADDRESS}",
+            "--config",
+            self._write(
+                "kubelet.json",
+                {
+                    "apiVersion": "kubelet.config.k8s.io/v1beta1",
+                    "kind": "KubeletConfiguration",
+                    "featureGates": {"KubeletInUserNamespace": True},
+                    "cgroupsPerQOS": False,
+                    "enforceNodeAllocatable": [],
+                    "failSwapOn": False,
+                    "localStorageCapacityIsolation": False,
+                    "resolvConf": "",
+                    "clusterDNS": [ADDRESS],
+                    "clusterDomain": "cluster.local",
+                    "volumePluginDir": f"{folder}/plugins",
+                    "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
+                    "authorization": {"mode": "AlwaysAllow"},
+                    # Keep images and pods, however full the host's disk is.
+                    "imageGCHighThresholdPercent": 100,
+                    "evictionHard": {"memory.available": "1Mi"},
+                },
+            ),
+        )
+        self._serve(
+            "coredns",
+            "-conf",
+            self._write(
+                "Corefile",
+                f".:53 {{\nbind {ADDRESS}\nkubernetes cluster.local {{\nkubeconfig {folder}/kubeconfig test\n}}\n}}\n",
+            ),
+        )
+        self._serve(
+            "kube-proxy",
+            f"--kubeconfig={folder}/kubeconfig",
+            "--proxy-mode=iptables",
+            "--masquerade-all",
+            "--conntrack-max-per-core=0",
+            "--conntrack-tcp-timeout-established=0",
+            "--conntrack-tcp-timeout-close-wait=0",
+            "--feature-gates=KubeletInUserNamespace=true",
+        )
 
     def _make_pause_image(self) -> Path:
         """Builds the pause image, which holds a pod's namespaces. Its program sits at the entry point that
         Deploy/image.py sets.
         """
-        program, layer, layout, archive = (self.folder / name for name in ("pause", "pause-layer.tar", "pause-layout", "pause.tar"))
-        run("gcc", "-static", "-o", program, "-x", "c", "-", typed="#include <unistd.h>\nint main(void) { for (;;) pause(); }\n")
+        program, layer, layout, archive = (
+            self.folder / name for name in ("pause", "pause-layer.tar", "pause-layout", "pause.tar")
+        )
+        run(
+            "gcc",
+            "-static",
+            "-o",
+            program,
+            "-x",
+            "c",
+            "-",
+            typed="#include <unistd.h>\nint main(void) { for (;;) pause(); }\n",
+        )
         with tarfile.open(layer, "w") as content:
             content.add(program, "usr/bin/conclave")
-        run(sys.executable, REPOSITORY / "Deploy/image.py", "pause", 65535, "/tmp", layer, 1, run("dpkg", "--print-architecture").strip(), 0, layout)
+        run(
+            sys.executable,
+            REPOSITORY / "Deploy/image.py",
+            "pause",
+            65535,
+            "/tmp",
+            layer,
+            1,
+            run("dpkg", "--print-architecture").strip(),
+            0,
+            layout,
+        )
         run("tar", "--create", "--file", archive, "--directory", layout, *os.listdir(layout))
         return archive
 

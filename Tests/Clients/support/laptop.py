@@ -1,4 +1,5 @@
 """Simulates a user's machine: a home directory with AWS's config files, and the programs that share them."""
+
 from __future__ import annotations
 
 import contextlib
@@ -30,7 +31,9 @@ class Laptop:
         self.node = node
         self.browser = browser
         self.config = home / ".aws" / "config"
-        self.environment = plain_environment(HOME=str(home), AWS_EC2_METADATA_DISABLED="true", AWS_PAGER="", BROWSER="true")
+        self.environment = plain_environment(
+            HOME=str(home), AWS_EC2_METADATA_DISABLED="true", AWS_PAGER="", BROWSER="true"
+        )
 
     def add_profile(self, *options: str) -> None:
         done = conclave("sign-in", "profile", "--data-dir", self.node.data, "--ca-path", self.node.ca_file, *options)
@@ -41,20 +44,31 @@ class Laptop:
 
     def run(self, *arguments: object, program: object = None, **variables: str) -> subprocess.CompletedProcess:
         command = [str(word) for word in (program or executable(), *arguments)]
-        return subprocess.run(command, env={**self.environment, **variables}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+        return subprocess.run(
+            command,
+            env={**self.environment, **variables},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
 
     @contextlib.contextmanager
     def start(self, *arguments: object, program: object = None, **variables: str) -> Iterator[subprocess.Popen]:
         """Starts a command with its stderr merged into `stdout`."""
         command = [str(word) for word in (program or executable(), *arguments)]
         pipes: dict = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-        with subprocess.Popen(command, env={**self.environment, "PYTHONUNBUFFERED": "1", **variables}, text=True, **pipes) as process:
+        with subprocess.Popen(
+            command, env={**self.environment, "PYTHONUNBUFFERED": "1", **variables}, text=True, **pipes
+        ) as process:
             try:
                 yield process
             finally:
                 process.kill()
 
-    def login(self, person: str, *options: object, role: str | None = None, program: object = None, **variables: str) -> str:
+    def login(
+        self, person: str, *options: object, role: str | None = None, program: object = None, **variables: str
+    ) -> str:
         """Runs `login` and approves it in the browser. Returns what the command prints after the sign-in URL."""
         with self.start("login", *options, program=program, **variables) as process:
             status, output = finish(process, self.browser.approve(address(process), person, role))
@@ -66,7 +80,11 @@ class Laptop:
 
     @property
     def cache(self) -> Path:
-        return self.home / ".aws/login/cache" / f"{hashlib.sha256(self.profile()['login_session'].encode()).hexdigest()}.json"
+        return (
+            self.home
+            / ".aws/login/cache"
+            / f"{hashlib.sha256(self.profile()['login_session'].encode()).hexdigest()}.json"
+        )
 
     @property
     def token(self) -> dict:
@@ -85,7 +103,8 @@ class Laptop:
         assert done.returncode == 0, done.stderr
         printed = json.loads(done.stdout)
         return {
-            "aws_access_key_id": printed["AccessKeyId"], "aws_secret_access_key": printed["SecretAccessKey"],
+            "aws_access_key_id": printed["AccessKeyId"],
+            "aws_secret_access_key": printed["SecretAccessKey"],
             "aws_session_token": printed["SessionToken"],
         }
 

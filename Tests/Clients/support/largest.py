@@ -2,6 +2,7 @@
 
 Every member is as long as botocore's model allows or, where the model has no limit, as Conclave allows.
 """
+
 from __future__ import annotations
 
 import json
@@ -27,18 +28,74 @@ ZIP_BYTES = 50 * MIB - 1
 
 # Members that need a value from an earlier response, conflict with another member, or request an unsupported feature.
 OMITTED = {
-    "Marker", "NextToken", "Qualifier", "RevisionId", "DryRun", "DryRunModifiers", "SerialNumber", "TokenCode", "ProvidedContexts", "ProviderId",
-    "MinimumSessionTokenSize", "SecretBinary", "RotationToken", "AddReplicaRegions", "CrossAccountPrimaryARN", "KmsKeyId", "Type",
-    "ReplicationRoleARN", "ReplicaRestriction", "VersionId", "RotationRules", "ExternalSecretRotationMetadata", "ExternalSecretRotationRoleArn",
-    "ForceDeleteWithoutRecovery", "RemoveFromVersionId", "Recipient", "GrantTokens", "GrantToken", "CustomKeyStoreId", "XksKeyId", "Origin",
-    "MultiRegion", "KeySpec", "CustomerMasterKeySpec", "KeyUsage", "EncryptionAlgorithm", "SourceEncryptionAlgorithm",
-    "DestinationEncryptionAlgorithm", "GranteeServicePrincipal", "RetiringServicePrincipal", "IncludeKeyMaterial", "ResourceOwners", "StartTime",
-    "EndTime", "EventCategory", "ContextProvider", "IdentityCenterInstanceArn", "ResourceOwner", "CallerArn", "ResourceHandlingOption",
-    "OrderedOrganizationPolicyInputList", "PolicyExclusionList", "TransitiveTagKeys",
+    "Marker",
+    "NextToken",
+    "Qualifier",
+    "RevisionId",
+    "DryRun",
+    "DryRunModifiers",
+    "SerialNumber",
+    "TokenCode",
+    "ProvidedContexts",
+    "ProviderId",
+    "MinimumSessionTokenSize",
+    "SecretBinary",
+    "RotationToken",
+    "AddReplicaRegions",
+    "CrossAccountPrimaryARN",
+    "KmsKeyId",
+    "Type",
+    "ReplicationRoleARN",
+    "ReplicaRestriction",
+    "VersionId",
+    "RotationRules",
+    "ExternalSecretRotationMetadata",
+    "ExternalSecretRotationRoleArn",
+    "ForceDeleteWithoutRecovery",
+    "RemoveFromVersionId",
+    "Recipient",
+    "GrantTokens",
+    "GrantToken",
+    "CustomKeyStoreId",
+    "XksKeyId",
+    "Origin",
+    "MultiRegion",
+    "KeySpec",
+    "CustomerMasterKeySpec",
+    "KeyUsage",
+    "EncryptionAlgorithm",
+    "SourceEncryptionAlgorithm",
+    "DestinationEncryptionAlgorithm",
+    "GranteeServicePrincipal",
+    "RetiringServicePrincipal",
+    "IncludeKeyMaterial",
+    "ResourceOwners",
+    "StartTime",
+    "EndTime",
+    "EventCategory",
+    "ContextProvider",
+    "IdentityCenterInstanceArn",
+    "ResourceOwner",
+    "CallerArn",
+    "ResourceHandlingOption",
+    "OrderedOrganizationPolicyInputList",
+    "PolicyExclusionList",
+    "TransitiveTagKeys",
 }
 # The optional Lambda members that Conclave reads.
 LAMBDA_MEMBERS = {
-    "Runtime", "Handler", "Description", "Timeout", "MemorySize", "Environment", "Variables", "Tags", "ZipFile", "Role", "Payload", "MaxItems",
+    "Runtime",
+    "Handler",
+    "Description",
+    "Timeout",
+    "MemorySize",
+    "Environment",
+    "Variables",
+    "Tags",
+    "ZipFile",
+    "Role",
+    "Payload",
+    "MaxItems",
 }
 # Conclave's limits on lists that are unbounded in the model.
 COUNTS = {"Tags": 50, "TagKeys": 500, "ClientIDList": 100, "ThumbprintList": 5, "ActionNames": 400, "ResourceArns": 400}
@@ -98,7 +155,12 @@ class Largest:
         """Returns only the required members, with short policy documents."""
         shape = model(self.service).operation_model(self.operation).input_shape
         members = self._structure(shape, only=shape.required_members)
-        short = {"Code": {}, "ActionNames": ["iam:GetUser"], "PolicyInputList": [policy(ALLOW)], "Tags": [] if self.service != "lambda" else {}}
+        short = {
+            "Code": {},
+            "ActionNames": ["iam:GetUser"],
+            "PolicyInputList": [policy(ALLOW)],
+            "Tags": [] if self.service != "lambda" else {},
+        }
         short |= {"PolicyDocument": policy(ALLOW), "AssumeRolePolicyDocument": policy(TRUST), "TagKeys": ["key"]}
         return {name: short.get(name, value) for name, value in members.items()}
 
@@ -144,35 +206,56 @@ class Largest:
             "BatchGetSecretValue.MaxResults": lambda: None,
             "CreateSecret.Name": lambda: text(512, "[a-z0-9]+"),
             "DeleteSecret.RecoveryWindowInDays": lambda: 30,
-            "ReplicateSecretToRegions.AddReplicaRegions": lambda: [{"Region": f"{'a' * 120}-{number}"} for number in range(256)],
+            "ReplicateSecretToRegions.AddReplicaRegions": lambda: [
+                {"Region": f"{'a' * 120}-{number}"} for number in range(256)
+            ],
             "GetSecretValue.VersionStage": lambda: "AWSCURRENT",
             "GetRandomPassword.ExcludeCharacters": lambda: "\u0301" * 4_096,
-            "UpdateSecretVersionStage.MoveToVersionId": lambda: self.node.client().get_secret_value(SecretId=self.secret)["VersionId"],
+            "UpdateSecretVersionStage.MoveToVersionId": lambda: self.node.client().get_secret_value(
+                SecretId=self.secret
+            )["VersionId"],
             "CreateOpenIDConnectProvider.Url": lambda: f"https://{new_name('')}.invalid/".ljust(255, "a"),
             "CreatePolicy.PolicyDocument": lambda: padded(wildcards(6_144), 131_072),
             "UpdateAssumeRolePolicy.PolicyDocument": lambda: padded(policy(TRUST), 131_072),
             "GetPolicyVersion.VersionId": lambda: "v1",
             "SetDefaultPolicyVersion.VersionId": lambda: "v1",
             "DeletePolicyVersion.VersionId": lambda: self.iam.create_policy_version(
-                PolicyArn=self.managed_policy, PolicyDocument=policy(ALLOW))["PolicyVersion"]["VersionId"],
+                PolicyArn=self.managed_policy, PolicyDocument=policy(ALLOW)
+            )["PolicyVersion"]["VersionId"],
             "AddClientIDToOpenIDConnectProvider.ClientID": lambda: text(255),
-            "CreateGrant.Constraints": lambda: {"EncryptionContextSubset": {f"k{number}": "v" * 384 for number in range(8)}},
-            "CreateGrant.Operations": lambda: ["Encrypt", "Decrypt", "GenerateDataKey", "ReEncryptFrom", "ReEncryptTo", "CreateGrant"],
+            "CreateGrant.Constraints": lambda: {
+                "EncryptionContextSubset": {f"k{number}": "v" * 384 for number in range(8)}
+            },
+            "CreateGrant.Operations": lambda: [
+                "Encrypt",
+                "Decrypt",
+                "GenerateDataKey",
+                "ReEncryptFrom",
+                "ReEncryptTo",
+                "CreateGrant",
+            ],
             "CreateAlias.AliasName": lambda: new_name("alias/").ljust(256, "a"),
             "GetParameters.Names": lambda: [
-                *(f"/aws/reference/secretsmanager/{self._new_secret(4_096)}" for _ in range(5)), *(self._new_parameter() for _ in range(5))],
+                *(f"/aws/reference/secretsmanager/{self._new_secret(4_096)}" for _ in range(5)),
+                *(self._new_parameter() for _ in range(5)),
+            ],
             "DeleteParameters.Names": lambda: [self._new_parameter() for _ in range(10)],
             "PutParameter.Name": lambda: f"/{new_name('')}/".ljust(950, "a"),
             "PutParameter.Type": lambda: "SecureString",
             "PutParameter.Tier": lambda: "Advanced",
             "PutParameter.DataType": lambda: "text",
             "GetParameterHistory.Name": lambda: self._new_parameter(versions=50),
-            "GetParametersByPath.Path": lambda: [self._new_parameter(path) for path in [f"/{new_name('')}"] * 10][0].rsplit("/", 1)[0],
-            "GetParametersByPath.ParameterFilters": lambda: [{"Key": "KeyId", "Values": [*(text(1_024) for _ in range(49)), self.key]}],
+            "GetParametersByPath.Path": lambda: [self._new_parameter(path) for path in [f"/{new_name('')}"] * 10][
+                0
+            ].rsplit("/", 1)[0],
+            "GetParametersByPath.ParameterFilters": lambda: [
+                {"Key": "KeyId", "Values": [*(text(1_024) for _ in range(49)), self.key]}
+            ],
             "DescribeParameters.Filters": lambda: None,
             "DescribeParameters.ParameterFilters": lambda: [
                 {"Key": "Name", "Option": "Contains", "Values": [*(text(1_024) for _ in range(49)), "a"]},
-                *({"Key": f"tag:{number}", "Values": [text(40) for _ in range(50)]} for number in range(70))],
+                *({"Key": f"tag:{number}", "Values": [text(40) for _ in range(50)]} for number in range(70)),
+            ],
             "GetParameter.Name": lambda: f"/aws/reference/secretsmanager/{self.secret}",
             "AddPermission.Action": lambda: "lambda:InvokeFunction",
             "RemovePermission.StatementId": lambda: "for-rotation",
@@ -184,7 +267,9 @@ class Largest:
             "secretsmanager.PolicyName": lambda: None,
             "secretsmanager.ResourcePolicy": lambda: padded(policy(*[let(ACCOUNT, "secretsmanager:*")] * 100), 20_480),
             "secretsmanager.Filters": lambda: [{"Key": "all", "Values": [" ".join(["a" * 50] * 10)] * 10}] * 10,
-            "secretsmanager.CrossAccountReplicaARN": lambda: f"arn:aws:secretsmanager:{self.node.region}:{'9' * 12}:secret:{'a' * 512}-AbCdEf",
+            "secretsmanager.CrossAccountReplicaARN": lambda: (
+                f"arn:aws:secretsmanager:{self.node.region}:{'9' * 12}:secret:{'a' * 512}-AbCdEf"
+            ),
             "secretsmanager.RemoveReplicaRegions": lambda: [f"{'a' * 120}-{number}" for number in range(256)],
             **dict.fromkeys(["ssm.Name", "ssm.ResourceId"], self._new_parameter),
             "ssm.ResourceType": lambda: "Parameter",
@@ -220,7 +305,8 @@ class Largest:
             "AccountAlias": lambda: "a" * 63,
             "AccessKeyId": lambda: self.iam.create_access_key(UserName=self.user)["AccessKey"]["AccessKeyId"],
             "OpenIDConnectProviderArn": lambda: self.iam.create_open_id_connect_provider(
-                Url=f"https://{new_name('')}.invalid", ClientIDList=["client"])["OpenIDConnectProviderArn"],
+                Url=f"https://{new_name('')}.invalid", ClientIDList=["client"]
+            )["OpenIDConnectProviderArn"],
             "ClientID": lambda: "client",
             "ThumbprintList": lambda: [f"{number:040}" for number in range(5)],
             "AssumeRolePolicyDocument": lambda: padded(policy(TRUST), 131_072),
@@ -228,14 +314,21 @@ class Largest:
             "PolicySourceArn": lambda: f"arn:aws:iam::{ACCOUNT}:user/{self.user}",
             "PolicyInputList": lambda: [wildcards(6_144)] * 10,
             "PermissionsBoundaryPolicyInputList": lambda: [wildcards(6_144)],
-            "ActionNames": lambda: [f"secretsmanager:A{number}".ljust(128, "a") for number in range(COUNTS["ActionNames"])],
-            "ResourceArns": lambda: [f"arn:aws:s3:::{number}".ljust(1_000, "c") for number in range(COUNTS["ResourceArns"])],
+            "ActionNames": lambda: [
+                f"secretsmanager:A{number}".ljust(128, "a") for number in range(COUNTS["ActionNames"])
+            ],
+            "ResourceArns": lambda: [
+                f"arn:aws:s3:::{number}".ljust(1_000, "c") for number in range(COUNTS["ResourceArns"])
+            ],
             "WebIdentityToken": self._token,
             "RoleArn": lambda: f"arn:aws:iam::{ACCOUNT}:role/{self.role}",
             "AliasName": lambda: self.alias,
             "GrantId": lambda: self.kms.create_grant(
-                KeyId=self.key, GranteePrincipal=ACCOUNT, RetiringPrincipal=ACCOUNT, Operations=["Decrypt"])["GrantId"],
-            "CiphertextBlob": lambda: self.kms.encrypt(KeyId=self.key, Plaintext=os.urandom(4_096), EncryptionContext=context)["CiphertextBlob"],
+                KeyId=self.key, GranteePrincipal=ACCOUNT, RetiringPrincipal=ACCOUNT, Operations=["Decrypt"]
+            )["GrantId"],
+            "CiphertextBlob": lambda: self.kms.encrypt(
+                KeyId=self.key, Plaintext=os.urandom(4_096), EncryptionContext=context
+            )["CiphertextBlob"],
             "Role": lambda: make_role(self.node),
             "Runtime": lambda: "provided.al2023",
             "Timeout": lambda: 900,
@@ -247,17 +340,25 @@ class Largest:
             **dict.fromkeys(["PolicyArn", "PermissionsBoundary"], lambda: self.managed_policy),
             **dict.fromkeys(["KeyId", "TargetKeyId", "SourceKeyId", "DestinationKeyId"], lambda: self.key),
             **dict.fromkeys(["GranteePrincipal", "RetiringPrincipal"], lambda: f"arn:aws:iam::{ACCOUNT}:root"),
-            **dict.fromkeys(["EncryptionContext", "SourceEncryptionContext", "DestinationEncryptionContext"], lambda: context),
+            **dict.fromkeys(
+                ["EncryptionContext", "SourceEncryptionContext", "DestinationEncryptionContext"], lambda: context
+            ),
             "PendingWindowInDays": lambda: 30,
         }
-        make = by_operation.get(f"{self.operation}.{name}") or by_service.get(f"{self.service}.{name}") or by_name.get(name)
+        make = (
+            by_operation.get(f"{self.operation}.{name}")
+            or by_service.get(f"{self.service}.{name}")
+            or by_name.get(name)
+        )
         return make() if make else NotImplemented
 
     def _prepare(self, members: dict) -> None:
         """Creates the state that the operation undoes or reads."""
         if self.service == "iam":
             opposites = [
-                ("Detach(.*)", r"Attach\1"), ("Remove(User|Role)From(.*)", r"Add\1To\2"), ("DeleteAccountAlias", "CreateAccountAlias"),
+                ("Detach(.*)", r"Attach\1"),
+                ("Remove(User|Role)From(.*)", r"Add\1To\2"),
+                ("DeleteAccountAlias", "CreateAccountAlias"),
                 ("(?:Get|Delete)((?:User|Group|Role)Policy)", r"Put\1"),
             ]
             for pattern, opposite in opposites:
@@ -274,12 +375,21 @@ class Largest:
 
     def _new_secret(self, byte_count: int = 65_536) -> str:
         tags = [{"Key": text(128), "Value": text(256)} for _ in range(0 if self.operation == "TagResource" else 50)]
-        return self.node.client().create_secret(Name=new_name(), SecretString="\x01" * byte_count, Description=text(2_048), Tags=tags)["Name"]
+        return self.node.client().create_secret(
+            Name=new_name(), SecretString="\x01" * byte_count, Description=text(2_048), Tags=tags
+        )["Name"]
 
     def _new_parameter(self, path: str = "", versions: int = 1) -> str:
         ssm = self.node.client(service="ssm")
         name = f"{path}/{new_name('')}".ljust(950, "a")
-        members = {"Name": name, "Value": "\x01" * 8_192, "Type": "SecureString", "KeyId": self.key, "Tier": "Advanced", "Description": text(1_024)}
+        members = {
+            "Name": name,
+            "Value": "\x01" * 8_192,
+            "Type": "SecureString",
+            "KeyId": self.key,
+            "Tier": "Advanced",
+            "Description": text(1_024),
+        }
         ssm.put_parameter(**members, Tags=[] if self.operation == "AddTagsToResource" else parameter_tags())
         for _ in range(versions - 1):
             ssm.put_parameter(**members, Overwrite=True)
@@ -288,7 +398,9 @@ class Largest:
     def _token(self) -> str:
         """Returns a web identity token of the maximum length, from a provider that the role trusts."""
         provider = IdentityProvider(self.node.directory, f"{new_name('')}.invalid")
-        arn = self.iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])["OpenIDConnectProviderArn"]
+        arn = self.iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])[
+            "OpenIDConnectProviderArn"
+        ]
         conclave("access", "provider-keys", arn, provider.key_set, "--data-dir", self.node.data)
         trust = {"Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": arn}}
         condition = {"StringEquals": {f"{provider.host}:aud": "sts.amazonaws.com"}}
@@ -309,12 +421,20 @@ class Largest:
 
     @cached_property
     def role(self) -> str:
-        trust = policy({"Effect": "Allow", "Action": ["sts:AssumeRole", "sts:TagSession", "sts:SetSourceIdentity"], "Principal": {"AWS": ACCOUNT}})
+        trust = policy(
+            {
+                "Effect": "Allow",
+                "Action": ["sts:AssumeRole", "sts:TagSession", "sts:SetSourceIdentity"],
+                "Principal": {"AWS": ACCOUNT},
+            }
+        )
         return self.iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=trust)["Role"]["RoleName"]
 
     @cached_property
     def profile(self) -> str:
-        return self.iam.create_instance_profile(InstanceProfileName=new_name(""))["InstanceProfile"]["InstanceProfileName"]
+        return self.iam.create_instance_profile(InstanceProfileName=new_name(""))["InstanceProfile"][
+            "InstanceProfileName"
+        ]
 
     @cached_property
     def managed_policy(self) -> str:

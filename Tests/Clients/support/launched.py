@@ -1,4 +1,5 @@
 """Helpers for programs started by `conclave run`."""
+
 from __future__ import annotations
 
 import os
@@ -48,7 +49,11 @@ class Launched:
         return (self.directory / "log").read_text()
 
     def wait_for(self, line: str, count: int = 1) -> None:
-        wait_for(lambda: self.process.poll() is not None or self.lines.count(line) >= count, START_SECONDS, f"the program to print '{line}'")
+        wait_for(
+            lambda: self.process.poll() is not None or self.lines.count(line) >= count,
+            START_SECONDS,
+            f"the program to print '{line}'",
+        )
         assert self.lines.count(line) >= count, self.log
 
     def wait_for_log(self, words: str) -> None:
@@ -60,15 +65,23 @@ class Launched:
 
 
 @contextmanager
-def launched(node: Any, directory: Path, *options: object, script: str, through: Sequence[str] = ()) -> Iterator[Launched]:
+def launched(
+    node: Any, directory: Path, *options: object, script: str, through: Sequence[str] = ()
+) -> Iterator[Launched]:
     """Runs a shell script under `conclave run`, in its own process group, which is killed on exit.
 
     `through` is a wrapper command that starts `conclave`.
     """
     with open(directory / "output", "wb") as output, open(directory / "log", "wb") as log:
         process = subprocess.Popen(
-            [*through, executable(), "run", *map(str, options), "--", "sh", "-c", script], env=node.client_environment(), cwd=directory,
-            stdin=subprocess.DEVNULL, stdout=output, stderr=log, preexec_fn=os.setpgrp)
+            [*through, executable(), "run", *map(str, options), "--", "sh", "-c", script],
+            env=node.client_environment(),
+            cwd=directory,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=log,
+            preexec_fn=os.setpgrp,
+        )
     started = Launched(process, directory)
     try:
         yield started

@@ -1,4 +1,5 @@
 """Extracts the command blocks of a documentation page, and runs them in a simulated terminal."""
+
 from __future__ import annotations
 
 import os
@@ -25,10 +26,15 @@ set -e -o pipefail
 
 
 def blocks(page: str, heading: str) -> list[str]:
-    """The indented blocks under a heading, up to the next heading of any level. `page` is a path from the repository's root."""
+    """The indented blocks under a heading, up to the next heading of any level. `page` is a path from the repository's
+    root.
+    """
     sections = re.split(r"^#+ (.+)\n", (REPOSITORY / page).read_text(), flags=re.M)
     (text,) = [text for title, text in zip(sections[1::2], sections[2::2]) if title == heading]
-    return [textwrap.dedent(block).strip("\n") + "\n" for block in re.findall(r"(?<=\n)(?:^    .*\n(?:\n(?=    ))?)+", text, flags=re.M)]
+    return [
+        textwrap.dedent(block).strip("\n") + "\n"
+        for block in re.findall(r"(?<=\n)(?:^    .*\n(?:\n(?=    ))?)+", text, flags=re.M)
+    ]
 
 
 class Terminal:
@@ -40,12 +46,17 @@ class Terminal:
         programs.mkdir(parents=True)
         (programs / "conclave").symlink_to(Path(executable()).resolve())
         self.programs = programs
-        self.environment = plain_environment(
-            PATH=f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}", HOME=str(directory),
-            AWS_PAGER="", AWS_EC2_METADATA_DISABLED="true",
-            # A command without an explicit endpoint must fail locally rather than call AWS.
-            AWS_ENDPOINT_URL="https://127.0.0.1:1",
-        ) | environment
+        self.environment = (
+            plain_environment(
+                PATH=f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}",
+                HOME=str(directory),
+                AWS_PAGER="",
+                AWS_EC2_METADATA_DISABLED="true",
+                # A command without an explicit endpoint must fail locally rather than call AWS.
+                AWS_ENDPOINT_URL="https://127.0.0.1:1",
+            )
+            | environment
+        )
         self._state = b""
 
     def attempt(self, block: str, typed: str = "", seconds: float = 120) -> subprocess.CompletedProcess:
@@ -53,8 +64,14 @@ class Terminal:
         with open(os.memfd_create("state"), "r+b", buffering=0) as state:
             state.write(self._state)
             done = subprocess.run(
-                ["bash", "-c", PROLOGUE.format(state=state.fileno()) + block], input=typed, cwd=self.directory, env=self.environment,
-                pass_fds=[state.fileno()], capture_output=True, text=True, timeout=seconds,
+                ["bash", "-c", PROLOGUE.format(state=state.fileno()) + block],
+                input=typed,
+                cwd=self.directory,
+                env=self.environment,
+                pass_fds=[state.fileno()],
+                capture_output=True,
+                text=True,
+                timeout=seconds,
             )
             state.seek(0)
             self._state = state.read()

@@ -2,6 +2,7 @@
 
 These are in a separate module because the benchmarks import other support modules and do not have pytest.
 """
+
 import os
 import random
 
@@ -14,16 +15,21 @@ LISTS_OPEN_FILES = pytest.mark.skipif(os.geteuid() != 0, reason="only root may l
 
 
 def sample(cases, traits):
-    """Samples a matrix of `pytest.param`s with a fixed seed. The default run keeps enough cases to have every trait once; the rest are LONG.
+    """Samples a matrix of `pytest.param`s with a fixed seed. The default run keeps enough cases to have every trait
+    once; the rest are LONG.
 
-    `traits` takes the values of a case, and returns a set."""
+    `traits` takes the values of a case, and returns a set.
+    """
     kept = set()
     covered = set()
     for index in random.Random(1).sample(range(len(cases)), len(cases)):
         if new := traits(*cases[index].values) - covered:
             kept.add(index)
             covered |= new
-    return [case if index in kept else pytest.param(*case.values, id=case.id, marks=[*case.marks, LONG]) for index, case in enumerate(cases)]
+    return [
+        case if index in kept else pytest.param(*case.values, id=case.id, marks=[*case.marks, LONG])
+        for index, case in enumerate(cases)
+    ]
 
 
 def long_cases(*values):

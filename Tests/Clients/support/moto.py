@@ -1,4 +1,5 @@
 """moto's server, which stands in for AWS as the source of an import."""
+
 from __future__ import annotations
 
 import re
@@ -19,10 +20,30 @@ def moto_server(folder: Path) -> Iterator[tuple[str, str]]:
     authority = Authority(folder)
     log = folder / "moto.log"
     certificate, key = authority.issue()
-    command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", "0", "-c", str(certificate), "-k", str(key)]
-    with open(log, "w") as output, subprocess.Popen(command, env=plain_environment(), stdout=output, stderr=output) as server:
+    command = [
+        sys.executable,
+        "-m",
+        "moto.server",
+        "-H",
+        "127.0.0.1",
+        "-p",
+        "0",
+        "-c",
+        str(certificate),
+        "-k",
+        str(key),
+    ]
+    with (
+        open(log, "w") as output,
+        subprocess.Popen(command, env=plain_environment(), stdout=output, stderr=output) as server,
+    ):
         try:
-            found = wait_for(lambda: re.search(r"https://127\.0\.0\.1:\d+", log.read_text()), START_SECONDS, "moto to listen", every=0.1)
+            found = wait_for(
+                lambda: re.search(r"https://127\.0\.0\.1:\d+", log.read_text()),
+                START_SECONDS,
+                "moto to listen",
+                every=0.1,
+            )
             yield found[0], str(authority.file)
         finally:
             server.kill()

@@ -3,6 +3,7 @@
 A page's commands run as printed, except that paths map into the machine's folder and host names map to loopback. `sudo`
 does not change the user, and `systemctl` runs the commands of the real unit file. Tests/Deploy covers the real systemd.
 """
+
 from __future__ import annotations
 
 import json
@@ -47,7 +48,10 @@ class Site:
     def first_node(self, region: str = "us-east-1") -> Machine:
         node = self.machine(1).with_addresses()
         printed = node.run(blocks(PRODUCTION, "1. Start three nodes")[1].replace("us-east-1", region))
-        self.root_key = (re.search(r"access_key_id +(.+)", printed)[1], re.search(r"secret_access_key +(.+)", printed)[1])
+        self.root_key = (
+            re.search(r"access_key_id +(.+)", printed)[1],
+            re.search(r"secret_access_key +(.+)", printed)[1],
+        )
         return node.wait_until("ok")
 
     def add_node(self, number: int, member: Machine) -> Machine:
@@ -92,7 +96,11 @@ class Machine:
 
     def local(self, text: str) -> str:
         """Rewrites text to use this machine's paths and the site's addresses."""
-        text = re.sub(r"/(etc|var)/|/mnt/conclave(?![\w-])", lambda path: f"{self.root}{path[0]}" if path[1] else str(self.site.shared), text)
+        text = re.sub(
+            r"/(etc|var)/|/mnt/conclave(?![\w-])",
+            lambda path: f"{self.root}{path[0]}" if path[1] else str(self.site.shared),
+            text,
+        )
         return re.sub(r"node-(\d)\.example\.org", rf"{self.site.network}.\1", text).replace("0.0.0.0", self.address)
 
     def path(self, name: str) -> Path:
@@ -103,7 +111,10 @@ class Machine:
             opened.write(self.local(lines))
 
     def with_addresses(self) -> Machine:
-        self.append("/etc/conclave/conclave.yaml", blocks(PRODUCTION, "1. Start three nodes")[0].replace("node-1", f"node-{self.number}"))
+        self.append(
+            "/etc/conclave/conclave.yaml",
+            blocks(PRODUCTION, "1. Start three nodes")[0].replace("node-1", f"node-{self.number}"),
+        )
         return self
 
     # -- running commands
@@ -149,7 +160,9 @@ class Machine:
             self._start(unit)
 
     def _start(self, unit: str) -> None:
-        service = dict(re.findall(r"^(\w+)=(.*)$", self.local((DEPLOY / "debian" / f"{unit}.service").read_text()), flags=re.M))
+        service = dict(
+            re.findall(r"^(\w+)=(.*)$", self.local((DEPLOY / "debian" / f"{unit}.service").read_text()), flags=re.M)
+        )
         credentials = self.root / "run" / unit
         credentials.mkdir(mode=0o700, parents=True, exist_ok=True)
         name, _, source = service["LoadCredential"].partition(":")
@@ -164,7 +177,9 @@ class Machine:
         with open(self.root / f"{unit}.log", "ab") as log:
             options = {"env": environment, "stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
             if "ExecStartPre" in service:
-                assert subprocess.run(command(service["ExecStartPre"]), timeout=60, **options).returncode == 0, self.log(unit)
+                assert subprocess.run(command(service["ExecStartPre"]), timeout=60, **options).returncode == 0, (
+                    self.log(unit)
+                )
             self.services[unit] = subprocess.Popen(command(service["ExecStart"]), **options)
 
     def log(self, unit: str = "conclave") -> str:
@@ -179,7 +194,9 @@ class Machine:
     def health(self) -> str | None:
         assert self.services["conclave"].poll() is None, self.log()
         try:
-            answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.address}:9100/health", timeout=10)
+            answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                f"http://{self.address}:9100/health", timeout=10
+            )
         except urllib.error.HTTPError as refusal:
             answer = refusal
         except OSError:

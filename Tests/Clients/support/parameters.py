@@ -1,4 +1,5 @@
 """Helpers that create Parameter Store parameters, and users who access them."""
+
 from __future__ import annotations
 
 import json
@@ -57,7 +58,10 @@ def described(ssm: Any, name: str) -> dict:
 
 
 def tags(ssm: Any, name: str) -> dict[str, str]:
-    return {tag["Key"]: tag["Value"] for tag in ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=name)["TagList"]}
+    return {
+        tag["Key"]: tag["Value"]
+        for tag in ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=name)["TagList"]
+    }
 
 
 def tag_list(**pairs: str) -> list[dict]:
@@ -81,7 +85,11 @@ class User:
         iam = node.client(service="iam")
         name = new_name("user")
         self.arn = iam.create_user(UserName=name)["User"]["Arn"]
-        iam.put_user_policy(UserName=name, PolicyName="work", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+        iam.put_user_policy(
+            UserName=name,
+            PolicyName="work",
+            PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}),
+        )
         key = iam.create_access_key(UserName=name)["AccessKey"]
         self.ssm = as_somebody(node, key, "ssm")
         self.variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
@@ -108,7 +116,9 @@ class RawSSM:
         """Creates the parameters with pipelined requests, which is much faster than an SDK."""
         with self.connect() as connection:
             for start in range(0, len(names), 50):
-                chunk = [{"Name": name, "Type": "String", "Value": "v", **members} for name in names[start:start + 50]]
+                chunk = [
+                    {"Name": name, "Type": "String", "Value": "v", **members} for name in names[start : start + 50]
+                ]
                 connection.send(b"".join(self.sign("PutParameter", one).render() for one in chunk))
                 for _ in chunk:
                     answer = connection.read_answer()

@@ -1,6 +1,7 @@
 """A pytest plugin for all suites. Reports the test files that used the most CPU time, including their nodes and
 commands.
 """
+
 from __future__ import annotations
 
 import os
@@ -16,7 +17,9 @@ seconds_by_file: Counter[str] = Counter()
 
 
 def tree_seconds(pid: int | str) -> float:
-    """The processor time of a process and its descendants, running or ended (proc(5): utime, stime, cutime and cstime)."""
+    """The processor time of a process and its descendants, running or ended (proc(5): utime, stime, cutime
+    and cstime).
+    """
     try:
         ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
         children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()

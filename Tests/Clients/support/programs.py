@@ -1,6 +1,7 @@
 """Finds third-party programs on the system or on conda-forge. If one is missing, skips the test and says how to install
 it.
 """
+
 from __future__ import annotations
 
 import fcntl
@@ -21,7 +22,9 @@ def skip(reason: str) -> NoReturn:
 
 def system_program(name: str, packages: str, folders: Sequence[str] = ()) -> str:
     """Returns the path of a program from these Debian packages. Searches `folders` if given, and otherwise the PATH."""
-    return shutil.which(name, path=os.pathsep.join(folders) or None) or skip(f"{name} is missing: apt-get install {packages}")
+    return shutil.which(name, path=os.pathsep.join(folders) or None) or skip(
+        f"{name} is missing: apt-get install {packages}"
+    )
 
 
 def programs_folder() -> Path:
@@ -43,7 +46,9 @@ def conda(*packages: str) -> Path:
     """
     names = ", ".join(packages)
     try:
-        return installed(*packages) or skip(f"{names} is missing: put micromamba on the PATH, and the test fetches it from conda-forge")
+        return installed(*packages) or skip(
+            f"{names} is missing: put micromamba on the PATH, and the test fetches it from conda-forge"
+        )
     except subprocess.CalledProcessError:
         skip(f"{names} is missing: micromamba could not fetch it; check that this machine reaches conda-forge")
 
@@ -58,7 +63,17 @@ def installed(*packages: str) -> Path | None:
             if not shutil.which("micromamba"):
                 return None
             shutil.rmtree(prefix, ignore_errors=True)
-            command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix), "--override-channels", "--channel", "conda-forge"]
+            command = [
+                "micromamba",
+                "create",
+                "--yes",
+                "--quiet",
+                "--prefix",
+                str(prefix),
+                "--override-channels",
+                "--channel",
+                "conda-forge",
+            ]
             subprocess.run([*command, *packages], stdout=subprocess.DEVNULL, check=True)
             (prefix / ".installed").touch()
     return prefix

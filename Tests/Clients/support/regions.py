@@ -1,4 +1,5 @@
 """Two or more clusters paired as regions, with links between them that a test can cut."""
+
 from __future__ import annotations
 
 import json
@@ -22,7 +23,13 @@ ARRIVES_SECONDS = 30
 
 
 class Regions:
-    def __init__(self, directory: Path, names: tuple[str, ...] = (HOME, AWAY), away_binary: str | None = None, options: tuple[str, ...] = ()) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        names: tuple[str, ...] = (HOME, AWAY),
+        away_binary: str | None = None,
+        options: tuple[str, ...] = (),
+    ) -> None:
         self.directory = directory
         self._options = options
         self.proxies = LinkProxies()
@@ -39,7 +46,14 @@ class Regions:
 
     def _node(self, slot: int, region: str) -> Node:
         port, peer_port = free_ports(2)
-        node = Node(self.directory / region, region=region, port=port, peer_address=f"127.0.0.1:{peer_port}", log_level="info", options=self._options)
+        node = Node(
+            self.directory / region,
+            region=region,
+            port=port,
+            peer_address=f"127.0.0.1:{peer_port}",
+            log_level="info",
+            options=self._options,
+        )
         # All traffic from other regions to this node goes through the proxy.
         node.options += [*WATCHED, "--peer-advertise", self.proxies.add(slot, node.peer_address)]
         return node
@@ -104,10 +118,17 @@ class Regions:
         return wait_for(reached, seconds, f"the replica to be {status}")
 
     def wait_until_delivered(self, node: Node) -> None:
-        wait_for(lambda: not any(row["pending_changes"] for row in self.ask(node, "list")["regions"]), ARRIVES_SECONDS, "all to be sent", every=0.2)
+        wait_for(
+            lambda: not any(row["pending_changes"] for row in self.ask(node, "list")["regions"]),
+            ARRIVES_SECONDS,
+            "all to be sent",
+            every=0.2,
+        )
 
     def replicated(self, name: str, value: str, **members: Any) -> dict:
         """Creates a replicated secret and waits until its replica is in sync."""
-        made: dict = self.home.client().create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}], **members)
+        made: dict = self.home.client().create_secret(
+            Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}], **members
+        )
         self.wait_for_status(name, "InSync")
         return made

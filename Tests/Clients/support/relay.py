@@ -1,4 +1,5 @@
 """A TCP relay in front of a loopback server, so that a test can cut the network."""
+
 from __future__ import annotations
 
 import select

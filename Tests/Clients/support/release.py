@@ -3,6 +3,7 @@
 `python -m support.release EXECUTABLE FILE` writes such a fixture. It runs a mixed workload on a node of that release,
 then packs the node's data directory, a snapshot, and what the node reported about its secrets and state.
 """
+
 from __future__ import annotations
 
 import json
@@ -36,11 +37,16 @@ POLICY = json.dumps({"Version": "2012-10-17", "Statement": [DENIAL]})
 
 
 def previous(*options: str) -> str:
-    """The executable of the first release, or of the one that an option of ./Cluster/previous names. Skips the test if it is missing."""
+    """The executable of the first release, or of the one that an option of ./Cluster/previous names. Skips the test if
+    it is missing.
+    """
     found = subprocess.run([REPOSITORY / "Cluster" / "previous", *options], capture_output=True, text=True)
     if found.returncode != 0:
         assert "there is no executable" in found.stderr, found.stderr
-        skip(f"an earlier release is missing: in a full clone, {' '.join(['./Cluster/previous', *options])} --build builds it")
+        skip(
+            "an earlier release is missing: in a full clone, "
+            f"{' '.join(['./Cluster/previous', *options])} --build builds it"
+        )
     return found.stdout.strip()
 
 
@@ -54,7 +60,9 @@ def unpack(file: Path, directory: Path) -> dict:
 
 def status(executable: str, node: Node) -> dict:
     """Returns the output of `conclave cluster status`, even if the cluster is unhealthy."""
-    done = subprocess.run([executable, "cluster", "status", "--data-dir", node.data, "--format", "json"], capture_output=True, text=True)
+    done = subprocess.run(
+        [executable, "cluster", "status", "--data-dir", node.data, "--format", "json"], capture_output=True, text=True
+    )
     answer: dict = json.loads(done.stdout)
     return answer
 
@@ -88,14 +96,26 @@ def run_workload(client: Any, is_enough: Callable[[], bool]) -> None:
 
     calls: list[Callable[[], Any]] = [
         lambda: client.create_secret(
-            Name=name(), ClientRequestToken=token(), Description="text", KmsKeyId="alias/mine", Tags=[{"Key": "k", "Value": "v"}], **value()),
+            Name=name(),
+            ClientRequestToken=token(),
+            Description="text",
+            KmsKeyId="alias/mine",
+            Tags=[{"Key": "k", "Value": "v"}],
+            **value(),
+        ),
         lambda: client.put_secret_value(SecretId=name(), ClientRequestToken=token(), **value()),
         lambda: client.put_secret_value(SecretId=name(), ClientRequestToken=token(), VersionStages=stages(), **value()),
         lambda: client.put_secret_value(SecretId=name(), ClientRequestToken=token(), VersionStages=stages(), **value()),
-        lambda: client.update_secret(SecretId=name(), ClientRequestToken=token(), Description=rng.choice(["", "other"]), **value()),
+        lambda: client.update_secret(
+            SecretId=name(), ClientRequestToken=token(), Description=rng.choice(["", "other"]), **value()
+        ),
         lambda: client.update_secret_version_stage(SecretId=name(), VersionStage=stages()[0], MoveToVersionId=token()),
-        lambda: client.update_secret_version_stage(SecretId=name(), VersionStage=stages()[0], RemoveFromVersionId=token(), MoveToVersionId=token()),
-        lambda: client.update_secret_version_stage(SecretId=name(), VersionStage=stages()[0], RemoveFromVersionId=token()),
+        lambda: client.update_secret_version_stage(
+            SecretId=name(), VersionStage=stages()[0], RemoveFromVersionId=token(), MoveToVersionId=token()
+        ),
+        lambda: client.update_secret_version_stage(
+            SecretId=name(), VersionStage=stages()[0], RemoveFromVersionId=token()
+        ),
         lambda: client.tag_resource(SecretId=name(), Tags=[{"Key": rng.choice("klm"), "Value": rng.choice("vw")}]),
         lambda: client.untag_resource(SecretId=name(), TagKeys=[rng.choice("klm")]),
         lambda: client.put_resource_policy(SecretId=name(), ResourcePolicy=POLICY),
@@ -130,7 +150,9 @@ def rotate(node: Node) -> dict:
 def store_parameters(node: Node) -> list:
     ssm = node.client(service="ssm")
     for kind in ("String", "StringList", "SecureString"):
-        ssm.put_parameter(Name=f"/app/{kind}", Type=kind, Value="a,b", Description="text", Tags=[{"Key": "k", "Value": "v"}])
+        ssm.put_parameter(
+            Name=f"/app/{kind}", Type=kind, Value="a,b", Description="text", Tags=[{"Key": "k", "Value": "v"}]
+        )
         ssm.label_parameter_version(Name=f"/app/{kind}", Labels=["first"])
         ssm.put_parameter(Name=f"/app/{kind}", Value="\u2603", Overwrite=True)
     return all_parameters(node)
@@ -139,13 +161,15 @@ def store_parameters(node: Node) -> list:
 def all_parameters(node: Node) -> list:
     """The history and the tags of each parameter."""
     ssm = node.client(service="ssm")
-    return as_json([
+    return as_json(
         [
-            ssm.get_parameter_history(Name=row["Name"], WithDecryption=True)["Parameters"],
-            ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=row["Name"])["TagList"],
+            [
+                ssm.get_parameter_history(Name=row["Name"], WithDecryption=True)["Parameters"],
+                ssm.list_tags_for_resource(ResourceType="Parameter", ResourceId=row["Name"])["TagList"],
+            ]
+            for row in ssm.describe_parameters()["Parameters"]
         ]
-        for row in ssm.describe_parameters()["Parameters"]
-    ])
+    )
 
 
 def make_fixture(executable: str, file: Path) -> None:
@@ -165,10 +189,16 @@ def make_fixture(executable: str, file: Path) -> None:
             if read_status(node.data).get("level", 0) >= 8:
                 report["parameters"] = store_parameters(node)
             run_workload(client, lambda: status(executable, node)["nodes"][0].get("state_hash_index", 0) >= ENTRIES)
-            report |= {"contents": as_json(all_secrets(client)), "state_hash": status(executable, node)["nodes"][0]["state_hash"]}
+            report |= {
+                "contents": as_json(all_secrets(client)),
+                "state_hash": status(executable, node)["nodes"][0]["state_hash"],
+            }
             if "user" in report:
                 report["identities"] = as_json(identities.everybody(node))
-            subprocess.run([executable, "operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data], check=True)
+            subprocess.run(
+                [executable, "operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data],
+                check=True,
+            )
         finally:
             node.end()
         (node.directory / "told.json").write_text(json.dumps(report))

@@ -1,4 +1,5 @@
 """Runs a real `conclave function runner` with its own IAM user, and creates functions to test it with."""
+
 from __future__ import annotations
 
 import base64
@@ -48,28 +49,49 @@ def write_credentials(node: Any, file: Path) -> None:
     user = new_name("runner-")
     iam.create_user(UserName=user)
     for action in ACTIONS:
-        iam.put_user_policy(UserName=user, PolicyName=action, PolicyDocument=document(f"conclave:{action}", Resource="*"))
+        iam.put_user_policy(
+            UserName=user, PolicyName=action, PolicyDocument=document(f"conclave:{action}", Resource="*")
+        )
     key = iam.create_access_key(UserName=user)["AccessKey"]
     file.touch(0o600)
-    file.write_text(f"[default]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n")
+    file.write_text(
+        f"[default]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n"
+    )
 
 
 @contextmanager
-def running(node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str) -> Iterator[Runner]:
+def running(
+    node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str
+) -> Iterator[Runner]:
     """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
 
     The runner uses the tests' Python, unless `user` is given, since another user may not have access to it.
     """
-    nodes = node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
+    nodes = (
+        node_or_nodes if isinstance(node_or_nodes, (list, tuple)) else getattr(node_or_nodes, "nodes", [node_or_nodes])
+    )
     directory = Path(directory) / "runner"
     directory.mkdir(parents=True, exist_ok=True)
     alive = next(node for node in nodes if node.is_running)
     write_credentials(alive, directory / "credentials")
     (directory / "ca.pem").write_bytes(Path(alive.ca_file).read_bytes())
     command = [
-        executable(), "function", "runner", "--endpoint-url", ",".join(node.endpoint for node in nodes), "--region", alive.region,
-        "--ca-bundle", directory / "ca.pem", "--shared-credentials-file", directory / "credentials", "--work-dir", directory / "work",
-        "--shutdown-grace-seconds", 2]
+        executable(),
+        "function",
+        "runner",
+        "--endpoint-url",
+        ",".join(node.endpoint for node in nodes),
+        "--region",
+        alive.region,
+        "--ca-bundle",
+        directory / "ca.pem",
+        "--shared-credentials-file",
+        directory / "credentials",
+        "--work-dir",
+        directory / "work",
+        "--shutdown-grace-seconds",
+        2,
+    ]
     with open(directory / "log", "wb") as log, open(executable(), "rb") as program:
         how: dict = {}
         if user is None:
@@ -78,12 +100,28 @@ def running(node_or_nodes: Any, directory: Path, *options: object, user: int | N
             for path in (directory, *directory.iterdir()):
                 os.chown(path, user, user)
             # Execute through a file descriptor, since that user may not have access to the checkout.
-            how = {"user": user, "group": user, "extra_groups": [], "executable": f"/proc/self/fd/{program.fileno()}", "pass_fds": [program.fileno()]}
+            how = {
+                "user": user,
+                "group": user,
+                "extra_groups": [],
+                "executable": f"/proc/self/fd/{program.fileno()}",
+                "pass_fds": [program.fileno()],
+            }
         process = subprocess.Popen(
-            [*map(str, command), *map(str, options)], env=plain_environment(**environment), stdin=subprocess.DEVNULL, stdout=log, stderr=log, **how)
+            [*map(str, command), *map(str, options)],
+            env=plain_environment(**environment),
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            **how,
+        )
     runner = Runner(process, directory)
     try:
-        wait_for(lambda: "running functions" in runner.log or process.poll() is not None, START_SECONDS, "the runner to start")
+        wait_for(
+            lambda: "running functions" in runner.log or process.poll() is not None,
+            START_SECONDS,
+            "the runner to start",
+        )
         assert process.poll() is None, runner.log
         yield runner
     finally:
@@ -113,13 +151,27 @@ class Account:
         self.functions = node.client(service="lambda")
         self.role = make_role(node)
 
-    def function(self, handler: str, code: bytes | None = None, *, runtime: str = "provided.al2023", timeout: int = 25, **variables: str) -> str:
-        return register(self.node, handler, code=code, variables=variables, Role=self.role, Runtime=runtime, Timeout=timeout)
+    def function(
+        self,
+        handler: str,
+        code: bytes | None = None,
+        *,
+        runtime: str = "provided.al2023",
+        timeout: int = 25,
+        **variables: str,
+    ) -> str:
+        return register(
+            self.node, handler, code=code, variables=variables, Role=self.role, Runtime=runtime, Timeout=timeout
+        )
 
     def invoke(self, function: str, event: Any = None) -> Outcome:
         response = self.functions.invoke(FunctionName=function, Payload=json.dumps(event or {}), LogType="Tail")
         answer = json.load(response["Payload"])
-        return Outcome(answer["errorType"] if "FunctionError" in response else None, answer, base64.b64decode(response.get("LogResult", "")).decode())
+        return Outcome(
+            answer["errorType"] if "FunctionError" in response else None,
+            answer,
+            base64.b64decode(response.get("LogResult", "")).decode(),
+        )
 
 
 @contextmanager

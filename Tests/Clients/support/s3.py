@@ -1,4 +1,5 @@
 """S3-compatible servers, and a TLS proxy in front of them that can inject faults."""
+
 from __future__ import annotations
 
 import base64
@@ -62,10 +63,17 @@ class Store:
     def _start(self, command: list[str], port: int) -> None:
         self.port = port
         self.client = new_client(
-            "s3", endpoint_url=f"http://{self.host}:{port}", region_name=REGION, aws_access_key_id=KEY_ID, aws_secret_access_key=self.secret,
-            config=Config(retries={"total_max_attempts": 1}, proxies={}, s3={"addressing_style": "path"}))
+            "s3",
+            endpoint_url=f"http://{self.host}:{port}",
+            region_name=REGION,
+            aws_access_key_id=KEY_ID,
+            aws_secret_access_key=self.secret,
+            config=Config(retries={"total_max_attempts": 1}, proxies={}, s3={"addressing_style": "path"}),
+        )
         with open(self.folder / "log", "ab") as log:
-            self.process = subprocess.Popen(command, cwd=self.folder, env=plain_environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                command, cwd=self.folder, env=plain_environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
 
         def accepts_writes() -> bool:
             assert self.process.poll() is None, (self.folder / "log").read_text()[-2000:]
@@ -110,10 +118,15 @@ class Moto(Store):
         self._start([sys.executable, "-m", "moto.server", "-H", self.host, "-p", str(port)], port)
 
 
-SEAWEEDFS_PORTS = ["s3.port.https", *(f"{server}.port{kind}" for server in ("s3", "master", "volume", "filer") for kind in ("", ".grpc"))]
+SEAWEEDFS_PORTS = [
+    "s3.port.https",
+    *(f"{server}.port{kind}" for server in ("s3", "master", "volume", "filer") for kind in ("", ".grpc")),
+]
 
 
-def seaweedfs_command(folder: Path, host: str, certificate: Path, key: Path, secret: str, ports: Sequence[int]) -> list[str]:
+def seaweedfs_command(
+    folder: Path, host: str, certificate: Path, key: Path, secret: str, ports: Sequence[int]
+) -> list[str]:
     """Writes the server's files and returns its command, which must run in `folder`.
 
     The server needs nine ports: the first for S3 with TLS, the second for S3 without. Its only user has `KEY_ID` and
@@ -121,12 +134,27 @@ def seaweedfs_command(folder: Path, host: str, certificate: Path, key: Path, sec
     """
     weed = conda("seaweedfs=4") / "bin" / "weed"
     (folder / "data").mkdir(parents=True, exist_ok=True)
-    user = {"name": "tests", "credentials": [{"accessKey": KEY_ID, "secretKey": secret}], "actions": ["Admin", "Read", "Write", "List"]}
+    user = {
+        "name": "tests",
+        "credentials": [{"accessKey": KEY_ID, "secretKey": secret}],
+        "actions": ["Admin", "Read", "Write", "List"],
+    }
     (folder / "users.json").write_text(json.dumps({"identities": [user]}))
     options = {
-        **dict(zip(SEAWEEDFS_PORTS, ports)), "ip": host, "dir": "data", "master.telemetry": "false", "master.volumeSizeLimitMB": 1024,
-        "volume.max": 500, "volume.minFreeSpace": "100MiB", "filer.localSocket": "filer.sock", "s3": "true", "s3.localSocket": "s3.sock",
-        "s3.port.iceberg": 0, "s3.config": "users.json", "s3.cert.file": certificate, "s3.key.file": key,
+        **dict(zip(SEAWEEDFS_PORTS, ports)),
+        "ip": host,
+        "dir": "data",
+        "master.telemetry": "false",
+        "master.volumeSizeLimitMB": 1024,
+        "volume.max": 500,
+        "volume.minFreeSpace": "100MiB",
+        "filer.localSocket": "filer.sock",
+        "s3": "true",
+        "s3.localSocket": "s3.sock",
+        "s3.port.iceberg": 0,
+        "s3.config": "users.json",
+        "s3.cert.file": certificate,
+        "s3.key.file": key,
     }
     return [str(weed), "server", *(f"-{name}={value}" for name, value in options.items())]
 
@@ -143,7 +171,9 @@ class SeaweedFS(Store):
         self.url = f"https://{host}:{ports[0]}"
         (folder / "public").mkdir()
         (folder / "public" / "keys").write_bytes(self.provider.key_set.read_bytes())
-        self._key_server = ThreadingHTTPServer((host, 0), partial(SimpleHTTPRequestHandler, directory=str(folder / "public")))
+        self._key_server = ThreadingHTTPServer(
+            (host, 0), partial(SimpleHTTPRequestHandler, directory=str(folder / "public"))
+        )
         threading.Thread(target=self._key_server.serve_forever, daemon=True).start()
         (folder / "roles.json").write_text(json.dumps(self._roles()))
         self._start([*command, "-s3.iam.config=roles.json"], ports[1])
@@ -194,22 +224,35 @@ class Request:
 
     @property
     def query(self) -> dict[str, str]:
-        return {name: values[0] for name, values in parse_qs(urlsplit(self.target).query, keep_blank_values=True).items()}
+        return {
+            name: values[0] for name, values in parse_qs(urlsplit(self.target).query, keep_blank_values=True).items()
+        }
 
     @property
     def operation(self) -> str:
         marks = [name for name in ("uploads", "uploadId", "list-type") if name in self.query]
         return {
-            "POST uploads": "CreateMultipartUpload", "PUT uploadId": "UploadPart", "POST uploadId": "CompleteMultipartUpload",
-            "DELETE uploadId": "AbortMultipartUpload", "GET uploads": "ListMultipartUploads", "GET list-type": "ListObjectsV2",
-            "GET": "GetObject", "PUT": "PutObject", "DELETE": "DeleteObject", "POST": "STS",
+            "POST uploads": "CreateMultipartUpload",
+            "PUT uploadId": "UploadPart",
+            "POST uploadId": "CompleteMultipartUpload",
+            "DELETE uploadId": "AbortMultipartUpload",
+            "GET uploads": "ListMultipartUploads",
+            "GET list-type": "ListObjectsV2",
+            "GET": "GetObject",
+            "PUT": "PutObject",
+            "DELETE": "DeleteObject",
+            "POST": "STS",
         }[" ".join([self.method, *marks])]
 
     def forward(self) -> Reply:
         """Forwards the request to the store. If the store checks no signatures, checks those made with `KEY_ID` using
         botocore.
         """
-        if not self.store.checks_signatures and KEY_ID in self.headers.get("authorization", "") and not self._is_signed():
+        if (
+            not self.store.checks_signatures
+            and KEY_ID in self.headers.get("authorization", "")
+            and not self._is_signed()
+        ):
             return error(403, "SignatureDoesNotMatch")
         connection = http.client.HTTPConnection(self.store.host, self.store.port, timeout=120)
         try:
@@ -229,7 +272,9 @@ class Request:
         kept = {name: value for name, value in self.headers.items() if name in ("content-md5", "content-type", "range")}
         request = AWSRequest(self.method, f"https://{host}{target}", {**kept, "host": host}, self.body)
         S3SigV4Auth(Credentials(KEY_ID, self.store.secret), "s3", REGION).add_auth(request)
-        return Request(self.method, target, {name.lower(): value for name, value in request.headers.items()}, self.body, self.store).forward()
+        return Request(
+            self.method, target, {name.lower(): value for name, value in request.headers.items()}, self.body, self.store
+        ).forward()
 
     def _is_signed(self) -> bool:
         given = dict(part.split("=") for part in self.headers["authorization"].replace(",", "").split()[1:])
@@ -238,7 +283,10 @@ class Request:
         request.context["timestamp"] = self.headers["x-amz-date"]
         signer = S3SigV4Auth(Credentials(KEY_ID, self.store.secret), "s3", REGION)
         is_intact = signer.payload(request) == self.headers["x-amz-content-sha256"]
-        return is_intact and bool(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request) == given["Signature"])
+        return is_intact and bool(
+            signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request)
+            == given["Signature"]
+        )
 
 
 # Produces the reply to a request. Returning None closes the connection.

@@ -1,4 +1,5 @@
 """A pytest plugin for all suites, which selects the tests of a run: see docs/develop/testing.md."""
+
 from __future__ import annotations
 
 import os
@@ -14,7 +15,9 @@ SOURCES = Path(__file__).resolve().parents[3] / "Sources"
 PROMISES = SOURCES.with_name("docs") / "develop/testing.md"
 # Valid arguments of the mark `about`: a capability, a program, or "kernel" for behaviour that all capabilities share.
 SUBJECTS = {"kernel"} | {
-    module.name.lower() for module in (*SOURCES.glob("Capabilities/[A-Z]*"), *SOURCES.glob("Programs/[A-Z]*")) if any(module.rglob("*.swift"))
+    module.name.lower()
+    for module in (*SOURCES.glob("Capabilities/[A-Z]*"), *SOURCES.glob("Programs/[A-Z]*"))
+    if any(module.rglob("*.swift"))
 }
 
 
@@ -26,16 +29,26 @@ def shard(text: str) -> tuple[int, int]:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--real", action="store_true", help="only the tests that are marked `real`; without this they are left out")
-    parser.addoption("--about", action="append", choices=sorted(SUBJECTS), help="only the tests about this; can be repeated")
-    parser.addoption("--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files")
+    parser.addoption(
+        "--real", action="store_true", help="only the tests that are marked `real`; without this they are left out"
+    )
+    parser.addoption(
+        "--about", action="append", choices=sorted(SUBJECTS), help="only the tests about this; can be repeated"
+    )
+    parser.addoption(
+        "--shard", type=shard, default=(1, 1), metavar="K/N", help="only the K-th of N shards of the files"
+    )
     parser.addini("about", "what every test of this suite is about", type="args")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "about(*names): the capabilities or programs that a file tests; ./Tests/run NAME runs it")
+    config.addinivalue_line(
+        "markers", "about(*names): the capabilities or programs that a file tests; ./Tests/run NAME runs it"
+    )
     config.addinivalue_line("markers", "long: too slow for the default run; ./Tests/run NAME, --long and --all run it")
-    config.addinivalue_line("markers", "real: needs programs from conda-forge, or minutes beside a real one; ./Tests/run --real runs it")
+    config.addinivalue_line(
+        "markers", "real: needs programs from conda-forge, or minutes beside a real one; ./Tests/run --real runs it"
+    )
 
 
 def subjects(test: pytest.Item) -> set[str]:
@@ -47,7 +60,10 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     found = subjects(metafunc.definition)
     if not found or not found <= SUBJECTS:
         file = metafunc.definition.path.name
-        pytest.fail(f"{file} needs `pytestmark = pytest.mark.about(...)` with some of: {', '.join(sorted(SUBJECTS))}", pytrace=False)
+        pytest.fail(
+            f"{file} needs `pytestmark = pytest.mark.about(...)` with some of: {', '.join(sorted(SUBJECTS))}",
+            pytrace=False,
+        )
 
 
 def is_selected(test: pytest.Item) -> bool:
@@ -82,4 +98,6 @@ def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.T
 
 
 def pytest_report_header() -> str:
-    return "slow tests: included" if IS_LONG else "slow tests: left out; ./Tests/run NAME, --long and --all include them"
+    return (
+        "slow tests: included" if IS_LONG else "slow tests: left out; ./Tests/run NAME, --long and --all include them"
+    )

@@ -1,4 +1,5 @@
 """Simulates user sign-in: a browser without JavaScript, and a client that follows the protocol of `aws login`."""
+
 from __future__ import annotations
 
 import base64
@@ -17,8 +18,20 @@ from support.operator import conclave
 from support.sign_in_providers import MockProvider, Provider, ScriptedProvider, SigningKey, challenge_of
 
 __all__ = [
-    "CONSOLE", "CROSS_DEVICE", "SAME_DEVICE", "Browser", "Login", "MockProvider", "Page", "Provider", "Refused", "ScriptedProvider", "SigningKey",
-    "enable", "send", "sign_in",
+    "CONSOLE",
+    "CROSS_DEVICE",
+    "SAME_DEVICE",
+    "Browser",
+    "Login",
+    "MockProvider",
+    "Page",
+    "Provider",
+    "Refused",
+    "ScriptedProvider",
+    "SigningKey",
+    "enable",
+    "send",
+    "sign_in",
 ]
 
 SAME_DEVICE = "arn:aws:signin:::devtools/same-device"
@@ -39,8 +52,21 @@ class Refused(Exception):
 def enable(node: Node, provider: Provider, *more: object, public_url: str | None = None) -> None:
     secret = () if "--public-client" in more else ("--client-secret-file", provider.secret_file)
     done = conclave(
-        "sign-in", "enable", "--data-dir", node.data, "--issuer", provider.url, "--client-id", provider.client_id, *secret,
-        "--public-url", public_url or node.endpoint, "--ca-file", provider.ca_file, *more)
+        "sign-in",
+        "enable",
+        "--data-dir",
+        node.data,
+        "--issuer",
+        provider.url,
+        "--client-id",
+        provider.client_id,
+        *secret,
+        "--public-url",
+        public_url or node.endpoint,
+        "--ca-file",
+        provider.ca_file,
+        *more,
+    )
     assert done.returncode == 0, done.stderr
 
 
@@ -79,23 +105,41 @@ class Page(HTMLParser):
 
     @property
     def roles(self) -> list[str]:
-        return [attributes["value"] for _, attributes in self.tags if attributes.get("type") == "radio" and attributes["value"]]
+        return [
+            attributes["value"]
+            for _, attributes in self.tags
+            if attributes.get("type") == "radio" and attributes["value"]
+        ]
 
     @property
     def form(self) -> tuple[str, dict]:
         """The form's target URL and its hidden fields."""
         action = next(attributes.get("action", "") for tag, attributes in self.tags if tag == "form")
-        return urljoin(self.url, action), {field["name"]: field["value"] for _, field in self.tags if field.get("type") == "hidden"}
+        return urljoin(self.url, action), {
+            field["name"]: field["value"] for _, field in self.tags if field.get("type") == "hidden"
+        }
 
     def refusal(self) -> Refused:
         return Refused(self.status, self.heading, " ".join(self.text.split()))
 
 
-def send(url: str, tls: ssl.SSLContext, body: str | None, headers: dict, through: Node | None = None, source: str = "127.0.0.1") -> Page:
+def send(
+    url: str,
+    tls: ssl.SSLContext,
+    body: str | None,
+    headers: dict,
+    through: Node | None = None,
+    source: str = "127.0.0.1",
+) -> Page:
     """`through` is a node that receives the request regardless of the URL, as behind a load balancer."""
     parts = urlsplit(url)
     assert parts.hostname in ("127.0.0.1", "localhost"), f"a test stays on loopback: {parts.netloc}"
-    place: dict = {"host": "127.0.0.1", "port": through.port if through else parts.port, "timeout": 60, "source_address": (source, 0)}
+    place: dict = {
+        "host": "127.0.0.1",
+        "port": through.port if through else parts.port,
+        "timeout": 60,
+        "source_address": (source, 0),
+    }
     connection = HTTPSConnection(context=tls, **place) if parts.scheme == "https" else HTTPConnection(**place)
     try:
         target = parts.path + (f"?{parts.query}" if parts.query else "")
@@ -109,7 +153,9 @@ def send(url: str, tls: ssl.SSLContext, body: str | None, headers: dict, through
 class Browser:
     """`balancer` chooses the node for each request to the cluster. `source` is the browser's IP address."""
 
-    def __init__(self, node: Node, provider: Provider, balancer: Callable[[], Node] | None = None, source: str = "127.0.0.1") -> None:
+    def __init__(
+        self, node: Node, provider: Provider, balancer: Callable[[], Node] | None = None, source: str = "127.0.0.1"
+    ) -> None:
         self.provider = provider
         self.balancer = balancer
         self.source = source
@@ -184,7 +230,8 @@ class Login:
         self.state = str(uuid.uuid4())
         # Nothing listens at the same-device URI: the test takes the code from the redirect.
         self.redirect_uri = {
-            SAME_DEVICE: "http://127.0.0.1:49152/oauth/callback", CROSS_DEVICE: f"{node.endpoint}/v1/sessions/confirmation",
+            SAME_DEVICE: "http://127.0.0.1:49152/oauth/callback",
+            CROSS_DEVICE: f"{node.endpoint}/v1/sessions/confirmation",
             CONSOLE: f"{public_url or node.endpoint}/console",
         }[client]
         self.answer: dict = {}
@@ -194,10 +241,19 @@ class Login:
 
     def url(self, **changes: str | None) -> str:
         query = {
-            "response_type": "code", "client_id": self.client_id, "state": self.state, "code_challenge_method": "SHA-256", "scope": "openid",
-            "redirect_uri": self.redirect_uri, "code_challenge": challenge_of(self.verifier), **changes,
+            "response_type": "code",
+            "client_id": self.client_id,
+            "state": self.state,
+            "code_challenge_method": "SHA-256",
+            "scope": "openid",
+            "redirect_uri": self.redirect_uri,
+            "code_challenge": challenge_of(self.verifier),
+            **changes,
         }
-        return f"{self.node.endpoint}/v1/authorize?{urlencode({name: value for name, value in query.items() if value is not None})}"
+        return (
+            f"{self.node.endpoint}/v1/"
+            f"authorize?{urlencode({name: value for name, value in query.items() if value is not None})}"
+        )
 
     def code_of(self, page: Page) -> str:
         """Extracts the authorization code from the response to the role form."""
@@ -227,8 +283,12 @@ class Login:
 
     def redeem(self, code: str, node: Node | None = None, proof: str | None = None, **changes: Any) -> Login:
         members = {
-            "clientId": self.client_id, "grantType": "authorization_code", "code": code, "codeVerifier": self.verifier,
-            "redirectUri": self.redirect_uri, **changes,
+            "clientId": self.client_id,
+            "grantType": "authorization_code",
+            "code": code,
+            "codeVerifier": self.verifier,
+            "redirectUri": self.redirect_uri,
+            **changes,
         }
         self.answer = self.post("/v1/token", members, node, proof)
         _, claims, _ = self.answer["idToken"].split(".")
@@ -237,7 +297,12 @@ class Login:
         return self
 
     def renew(self, node: Node | None = None, proof: str | None = None, **changes: Any) -> Login:
-        members = {"clientId": self.client_id, "grantType": "refresh_token", "refreshToken": self.answer["refreshToken"], **changes}
+        members = {
+            "clientId": self.client_id,
+            "grantType": "refresh_token",
+            "refreshToken": self.answer["refreshToken"],
+            **changes,
+        }
         self.answer = self.post("/v1/token", members, node, proof)
         return self
 
@@ -249,7 +314,9 @@ class Login:
         """The session's credentials, as keyword arguments for boto3."""
         token = self.answer["accessToken"]
         return {
-            "aws_access_key_id": token["accessKeyId"], "aws_secret_access_key": token["secretAccessKey"], "aws_session_token": token["sessionToken"],
+            "aws_access_key_id": token["accessKeyId"],
+            "aws_secret_access_key": token["secretAccessKey"],
+            "aws_session_token": token["sessionToken"],
         }
 
     def client(self, service: str = "secretsmanager", node: Node | None = None) -> Any:

@@ -1,4 +1,5 @@
 """Fixtures and helpers for the tests of signing in: a cluster with a scripted provider, a browser and a client."""
+
 from __future__ import annotations
 
 import itertools
@@ -41,7 +42,9 @@ def scripted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvi
 
 
 @pytest.fixture(scope="module")
-def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, scripted: ScriptedProvider) -> Iterator[Cluster]:
+def cluster(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, scripted: ScriptedProvider
+) -> Iterator[Cluster]:
     """A cluster with sign-in enabled. The test module's NODE_COUNT sets its size."""
     made = Cluster(tmp_path_factory.mktemp("flow"), options=audit.AUDITED)
     try:
@@ -91,7 +94,9 @@ def reconfigured(first: Node, provider: ScriptedProvider) -> Iterator[None]:
 
 def check(node: Node) -> tuple[int, dict]:
     done = audit.run(node, "sign-in", "check")
-    return done.returncode, {(line["name"], line["result"]): line["detail"] for line in json.loads(done.stdout)["checks"]}
+    return done.returncode, {
+        (line["name"], line["result"]): line["detail"] for line in json.loads(done.stdout)["checks"]
+    }
 
 
 def with_query(url: str, **changes: str | None) -> str:
@@ -133,9 +138,13 @@ def create_role(node: Node, provider: ScriptedProvider, *statements: dict) -> st
     """
     iam = node.client(service="iam")
     name = new_name("role-")
-    allow = trust_statement(provider, {"Bool": {"conclave:SignIn": "true"}, "StringLike": {f"{provider.host}:sub": "sub-*"}})
+    allow = trust_statement(
+        provider, {"Bool": {"conclave:SignIn": "true"}, "StringLike": {f"{provider.host}:sub": "sub-*"}}
+    )
     arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=policy(allow, *statements))["Role"]["Arn"]
-    iam.put_role_policy(RoleName=name, PolicyName="all", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"}))
+    iam.put_role_policy(
+        RoleName=name, PolicyName="all", PolicyDocument=policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
+    )
     return arn
 
 

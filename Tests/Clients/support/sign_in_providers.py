@@ -1,4 +1,5 @@
 """OpenID Connect providers on loopback with TLS: a third-party mock, and a scripted one that can misbehave."""
+
 from __future__ import annotations
 
 import base64
@@ -41,7 +42,12 @@ class SigningKey:
         self._key = ec.generate_private_key(ec.SECP256R1())
         point = self._key.public_key().public_numbers()
         self.id = secrets.token_hex(8)
-        self.jwk = {"kty": "EC", "crv": "P-256", "x": base64url(point.x.to_bytes(32, "big")), "y": base64url(point.y.to_bytes(32, "big"))}
+        self.jwk = {
+            "kty": "EC",
+            "crv": "P-256",
+            "x": base64url(point.x.to_bytes(32, "big")),
+            "y": base64url(point.y.to_bytes(32, "big")),
+        }
 
     def sign(self, header: dict, claims: dict) -> str:
         text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "ES256", **header}, claims))
@@ -128,13 +134,22 @@ class MockProvider(Provider):
         super().__init__(folder)
 
     def add_person(self, sub: str, **claims: Any) -> None:
-        assert self._app.test_client().put(f"/users/{quote(sub, safe='')}", base_url=self.url, json=claims).status_code == 204
+        assert (
+            self._app.test_client().put(f"/users/{quote(sub, safe='')}", base_url=self.url, json=claims).status_code
+            == 204
+        )
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
-        reply = self._app.test_client().open(target, base_url=self.url, method=method, headers=list(headers.items()), data=body)
+        reply = self._app.test_client().open(
+            target, base_url=self.url, method=method, headers=list(headers.items()), data=body
+        )
         # Strip the links to an external style sheet, which a test's browser must not fetch.
         page = re.sub(rb"<link\s[^>]*>", lambda link: b" " * len(link[0]), reply.data)
-        return reply.status_code, {**dict(reply.headers), "Content-Security-Policy": "default-src 'self' 'unsafe-inline'"}, page
+        return (
+            reply.status_code,
+            {**dict(reply.headers), "Content-Security-Policy": "default-src 'self' 'unsafe-inline'"},
+            page,
+        )
 
 
 class ScriptedProvider(Provider):
@@ -143,7 +158,10 @@ class ScriptedProvider(Provider):
     A test injects faults through the attributes that `behave` resets.
     """
 
-    PAGE = b'<!doctype html><title>Provider</title><form method="post"><input name="sub" aria-label="sub"><button>Authorize</button></form>'
+    PAGE = (
+        b'<!doctype html><title>Provider</title><form method="post"><input name="sub" '
+        b'aria-label="sub"><button>Authorize</button></form>'
+    )
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -180,7 +198,15 @@ class ScriptedProvider(Provider):
     def id_token(self, sub: str, **more: Any) -> str:
         now = int(time.time())
         key = self.signer or self.key
-        claims = {"iss": self.url, "aud": self.client_id, "sub": sub, "iat": now, "exp": now + 3600, **self.people.get(sub, {}), **more}
+        claims = {
+            "iss": self.url,
+            "aud": self.client_id,
+            "sub": sub,
+            "iat": now,
+            "exp": now + 3600,
+            **self.people.get(sub, {}),
+            **more,
+        }
         return key.sign({"kid": key.id}, _overridden(claims, self.claims))
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
@@ -191,15 +217,24 @@ class ScriptedProvider(Provider):
             return self.faults[url.path]()
         if url.path == "/.well-known/openid-configuration":
             document = {
-                "issuer": self.url, "authorization_endpoint": f"{self.url}/authorize?tenant=1", "token_endpoint": f"{self.url}/token",
-                "userinfo_endpoint": f"{self.url}/userinfo", "jwks_uri": f"{self.url}/keys", "response_types_supported": ["code"],
-                "code_challenge_methods_supported": ["S256"], "id_token_signing_alg_values_supported": ["ES256"],
+                "issuer": self.url,
+                "authorization_endpoint": f"{self.url}/authorize?tenant=1",
+                "token_endpoint": f"{self.url}/token",
+                "userinfo_endpoint": f"{self.url}/userinfo",
+                "jwks_uri": f"{self.url}/keys",
+                "response_types_supported": ["code"],
+                "code_challenge_methods_supported": ["S256"],
+                "id_token_signing_alg_values_supported": ["ES256"],
             }
             return json_reply(_overridden(document, self.discovery))
         if url.path == "/keys":
             return json_reply({"keys": [{**self.key.jwk, "kid": self.key.id, "use": "sig"}]})
         if url.path == "/authorize":
-            return self._authorize(query, form["sub"]) if method == "POST" else (200, {"Content-Type": "text/html"}, self.PAGE)
+            return (
+                self._authorize(query, form["sub"])
+                if method == "POST"
+                else (200, {"Content-Type": "text/html"}, self.PAGE)
+            )
         if url.path == "/token":
             return self._redeem(form, headers.get("Authorization"))
         sub = self._access.get(headers.get("Authorization", ""))
@@ -231,7 +266,10 @@ class ScriptedProvider(Provider):
         if not is_accepted or client != (self.client_id, None if method == "none" else self.client_secret):
             return json_reply({"error": "invalid_client"}, 401)
         grant = self._codes.pop(form["code"], None)
-        if not grant or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (grant["redirect_uri"], grant["code_challenge"]):
+        if not grant or (form["redirect_uri"], challenge_of(form["code_verifier"])) != (
+            grant["redirect_uri"],
+            grant["code_challenge"],
+        ):
             return json_reply({"error": "invalid_grant"}, 400)
         access = self._new_token()
         token = self.id_token(grant["sub"], nonce=grant["nonce"])

@@ -1,4 +1,5 @@
 """Real Redis and Valkey servers on loopback, each in its own folder."""
+
 from __future__ import annotations
 
 import hashlib
@@ -18,7 +19,16 @@ from support.waiting import wait_for
 
 SECONDS = 60
 # The permissions that docs/use/valkey.md requires.
-RIGHTS = ["+info", "+config|get", "+client|list", "+cluster|nodes", "+acl|getuser", "+acl|setuser", "+acl|save", "+acl|dryrun"]
+RIGHTS = [
+    "+info",
+    "+config|get",
+    "+client|list",
+    "+cluster|nodes",
+    "+acl|getuser",
+    "+acl|setuser",
+    "+acl|save",
+    "+acl|dryrun",
+]
 
 
 class Refusal(Exception):
@@ -50,7 +60,11 @@ class Servers:
         self.folder = folder
         self.authority = authority
         # Debian's redis-server is a link to this program, but comes in a package that starts a service.
-        program = system_program("redis-check-rdb", "redis-tools") if engine == "redis" else conda("valkey-server=9.1") / "bin" / "valkey-server"
+        program = (
+            system_program("redis-check-rdb", "redis-tools")
+            if engine == "redis"
+            else conda("valkey-server=9.1") / "bin" / "valkey-server"
+        )
         self.program = folder / f"{engine}-server"
         self.program.symlink_to(program)
         self.certificate, self.key = authority.issue(engine)
@@ -71,7 +85,9 @@ class Servers:
 class Server:
     """A server with two users: `root` for the test itself, and `keeper` as the administrator for rotation."""
 
-    def __init__(self, servers: Servers, settings: tuple[str, ...], tls: bool, aclfile: bool, is_sentinel: bool) -> None:
+    def __init__(
+        self, servers: Servers, settings: tuple[str, ...], tls: bool, aclfile: bool, is_sentinel: bool
+    ) -> None:
         self.servers = servers
         self.tls = tls
         self.options = ["--sentinel"] if is_sentinel else []
@@ -80,15 +96,30 @@ class Server:
         self.folder = servers.folder / secrets.token_hex(4)
         self.users = self.folder / "acl" / "users.acl"
         self.users.parent.mkdir(parents=True)
-        users = [f"user root on #{digest(servers.root)} ~* &* +@all", f"user keeper on #{digest(servers.keeper)} {' '.join(RIGHTS)}"]
+        users = [
+            f"user root on #{digest(servers.root)} ~* &* +@all",
+            f"user keeper on #{digest(servers.keeper)} {' '.join(RIGHTS)}",
+        ]
         # Omit `keeper` on a Sentinel, which lacks some of the commands in RIGHTS.
         self.users.write_text("\n".join(users[:1] if is_sentinel else users) + "\n")
-        lines = ["bind 127.0.0.1", 'save ""', f"dir {self.folder}", f"cluster-port {self.bus}", "repl-diskless-sync-delay 0"]
+        lines = [
+            "bind 127.0.0.1",
+            'save ""',
+            f"dir {self.folder}",
+            f"cluster-port {self.bus}",
+            "repl-diskless-sync-delay 0",
+        ]
         lines += [f"aclfile {self.users}"] if aclfile else users
         if tls:
             lines += [
-                "port 0", f"tls-port {self.port}", f"tls-cert-file {servers.certificate}", f"tls-key-file {servers.key}",
-                f"tls-ca-cert-file {servers.authority.file}", "tls-auth-clients optional", "tls-replication yes"]
+                "port 0",
+                f"tls-port {self.port}",
+                f"tls-cert-file {servers.certificate}",
+                f"tls-key-file {servers.key}",
+                f"tls-ca-cert-file {servers.authority.file}",
+                "tls-auth-clients optional",
+                "tls-replication yes",
+            ]
         else:
             lines.append(f"port {self.port}")
         (self.folder / "server.conf").write_text("\n".join([*lines, *settings]) + "\n")
@@ -96,7 +127,11 @@ class Server:
     def start(self) -> None:
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(
-                [self.servers.program, self.folder / "server.conf", *self.options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [self.servers.program, self.folder / "server.conf", *self.options],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
 
         def answers() -> bool:
             assert self.process.poll() is None, (self.folder / "log").read_text()[-600:]
@@ -123,21 +158,43 @@ class Server:
             context.load_verify_locations(self.servers.authority.file)
             connection = context.wrap_socket(connection, server_hostname="127.0.0.1")
         with connection, connection.makefile("rb") as stream:
-            for command in (("AUTH", login["username"], login["password"]) if login else ("AUTH", "root", self.servers.root), words):
+            for command in (
+                ("AUTH", login["username"], login["password"]) if login else ("AUTH", "root", self.servers.root),
+                words,
+            ):
                 parts = [str(word).encode() for word in command]
-                connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
+                connection.sendall(
+                    b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts)
+                )
                 reply = read_reply(stream)
             return reply
 
     def login(self, user: str, password: str | None = None) -> Login:
-        return Login(engine=self.servers.engine, host="127.0.0.1", port=self.port, username=user, password=password or new_value(), ssl=self.tls)
+        return Login(
+            engine=self.servers.engine,
+            host="127.0.0.1",
+            port=self.port,
+            username=user,
+            password=password or new_value(),
+            ssl=self.tls,
+        )
 
     @property
     def administrator(self) -> Login:
         return self.login("keeper", self.servers.keeper)
 
     def add(self, login: Login, *rules: str) -> Login:
-        self.run("ACL", "SETUSER", login["username"], "on", "#" + digest(login["password"]), "~app:*", "+ping", "+get", *rules)
+        self.run(
+            "ACL",
+            "SETUSER",
+            login["username"],
+            "on",
+            "#" + digest(login["password"]),
+            "~app:*",
+            "+ping",
+            "+get",
+            *rules,
+        )
         return login
 
     def new_user(self, *rules: str) -> Login:

@@ -1,4 +1,5 @@
 """A fake Vault server that implements what `conclave import vault` needs."""
+
 from __future__ import annotations
 
 import json
@@ -51,7 +52,11 @@ class Vault(ThreadingHTTPServer):
         mount, _, path = path.removeprefix("/v1/").partition("/")
         if mount == "sys":
             mount = path.removeprefix("internal/ui/mounts/").partition("/")[0]
-            engine = {"kv": {"type": "kv", "options": {"version": "2"}}, "old": {"type": "kv"}, "db": {"type": "database"}}.get(mount)
+            engine = {
+                "kv": {"type": "kv", "options": {"version": "2"}},
+                "old": {"type": "kv"},
+                "db": {"type": "database"},
+            }.get(mount)
             return (200, {"data": {**engine, "path": mount + "/"}}) if engine else DENIED
         if mount == "kv":
             kind, _, path = path.partition("/")
@@ -66,7 +71,9 @@ class Vault(ThreadingHTTPServer):
         data = versions[number - 1]
         if mount == "old":
             return (200, {"data": data}) if data else ABSENT
-        return (200 if data else 404), {"data": {"data": data, "metadata": {"version": number, "custom_metadata": self.tags}}}
+        return (200 if data else 404), {
+            "data": {"data": data, "metadata": {"version": number, "custom_metadata": self.tags}}
+        }
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -75,7 +82,9 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         self.server.asked.append(self.path)
-        status, members, *headers = self.server.intercept(self.path) or self.server.answer(self.path, self.headers["x-vault-token"])
+        status, members, *headers = self.server.intercept(self.path) or self.server.answer(
+            self.path, self.headers["x-vault-token"]
+        )
         body = members if isinstance(members, bytes) else json.dumps(members).encode()
         self.send_response(status)
         for name, value in dict(*headers, **{"content-length": str(len(body))}).items():
@@ -101,14 +110,21 @@ class Import:
     """One run of `conclave import vault`. Names in `secrets` are without the prefix."""
 
     def __init__(self, node: Node, prefix: str, *options: object, **environment: object) -> None:
-        variables = {**node.client_environment(), "VAULT_TOKEN": TOKEN, **{name: str(value) for name, value in environment.items()}}
-        done = conclave("import", "vault", "--mount", "kv", "--prefix", prefix, "--format", "json", *options, **variables)
+        variables = {
+            **node.client_environment(),
+            "VAULT_TOKEN": TOKEN,
+            **{name: str(value) for name, value in environment.items()},
+        }
+        done = conclave(
+            "import", "vault", "--mount", "kv", "--prefix", prefix, "--format", "json", *options, **variables
+        )
         assert MARKER not in done.stdout + done.stderr
         self.status = done.returncode
         self.said = done.stderr
         self.secrets = {
             entry["name"].removeprefix(prefix): f"{entry['result']} {entry.get('reason', '')}".strip()
-            for entry in (json.loads(done.stdout)["secrets"] if done.stdout else [])}
+            for entry in (json.loads(done.stdout)["secrets"] if done.stdout else [])
+        }
 
     @property
     def outcome(self) -> tuple[int, dict[str, str] | str]:

@@ -40,7 +40,8 @@ struct DeduplicationWindowTests {
     /// Simulates a log in which proposals are repeated at random distances.
     ///
     /// - Returns: The proposal that was executed twice, if any, and the numbers of repeated and expired copies.
-    private func simulate(_ window: DeduplicationWindow, seed: UInt64) -> (twice: UInt64?, repeated: Int, expired: Int) {
+    private func simulate(_ window: DeduplicationWindow, seed: UInt64) -> (twice: UInt64?, repeated: Int, expired: Int)
+    {
         var random = SplitMix(seed: seed)
         var bases: [UInt64] = []
         var remembered: [(index: UInt64, id: Int)] = []
@@ -77,7 +78,9 @@ struct DeduplicationWindowTests {
     }
 
     #if CONCLAVE_MUTANTS
-        @Test("the exactly-once test detects planted faults", arguments: [PlantedRequestFault.repeatExecutedAgain, .forgottenTooEarly, .ageNotChecked])
+        @Test(
+            "the exactly-once test detects planted faults",
+            arguments: [PlantedRequestFault.repeatExecutedAgain, .forgottenTooEarly, .ageNotChecked])
         func plantedFaults(fault: PlantedRequestFault) {
             let window = DeduplicationWindow(span: 40, flaw: RequestFlaw(fault))
             #expect((1...20 as ClosedRange<UInt64>).contains { simulate(window, seed: $0).twice != nil })

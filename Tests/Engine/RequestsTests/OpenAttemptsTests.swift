@@ -24,11 +24,15 @@ struct OpenAttemptsTests {
         }.map { UInt64($0.command.payload[0]) }
     }
 
-    private mutating func conclude(_ number: UInt64, _ outcome: ProposalResult.Outcome, applied: UInt64 = 0) -> OpenAttempts.ProposalUpdate? {
+    private mutating func conclude(_ number: UInt64, _ outcome: ProposalResult.Outcome, applied: UInt64 = 0)
+        -> OpenAttempts.ProposalUpdate?
+    {
         attempts.conclude(ProposalResult(ticket: Ticket(number), outcome: outcome), applied: LogIndex(applied))
     }
 
-    private func committed(at index: UInt64) -> ProposalResult.Outcome { .committed(EntryID(term: Term(1), index: LogIndex(index))) }
+    private func committed(at index: UInt64) -> ProposalResult.Outcome {
+        .committed(EntryID(term: Term(1), index: LogIndex(index)))
+    }
 
     @Test("a refused proposal is retried only once there is a leader")
     mutating func refused() {

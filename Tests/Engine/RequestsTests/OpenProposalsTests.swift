@@ -11,7 +11,9 @@ struct OpenProposalsTests {
     private func command(_ byteCount: Int) -> Command { Command([UInt8](repeating: 7, count: byteCount)) }
 
     /// Opens a proposal of one byte.
-    private mutating func open(_ number: UInt64) -> Bool { proposals.open(id(number), command(1), for: "client \(number)") }
+    private mutating func open(_ number: UInt64) -> Bool {
+        proposals.open(id(number), command(1), for: "client \(number)")
+    }
 
     @Test("count and bytes are limited, but a single proposal may have any size")
     mutating func limits() {

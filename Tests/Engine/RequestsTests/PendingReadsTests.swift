@@ -7,7 +7,9 @@ import Testing
 struct PendingReadsTests {
     private var reads = PendingReads<Int>()
 
-    private func read(_ number: Int) -> ClientRead<Int> { ClientRead(deadline: Instant(nanoseconds: UInt64(number) * 1_000), client: number) }
+    private func read(_ number: Int) -> ClientRead<Int> {
+        ClientRead(deadline: Instant(nanoseconds: UInt64(number) * 1_000), client: number)
+    }
     private func at(_ nanoseconds: UInt64) -> Instant { Instant(nanoseconds: nanoseconds) }
 
     @Test("a read proceeds once the state reaches its index, and reports its freshness")
@@ -51,7 +53,9 @@ struct PendingReadsTests {
 struct NewRequestsTests {
     private var requests = NewRequests<Int>(readCountMax: 2)
 
-    private mutating func read(_ number: Int) -> NewRequests<Int>.AddResult { requests.add(ClientRead(deadline: .zero, client: number)) }
+    private mutating func read(_ number: Int) -> NewRequests<Int>.AddResult {
+        requests.add(ClientRead(deadline: .zero, client: number))
+    }
 
     @Test("the driver is woken once per batch")
     mutating func wakes() {

@@ -12,13 +12,17 @@ struct SpareSegmentTests {
         var settings = LogSettings()
         settings.segmentByteCount = 4 << 20
         var nonces = SplitMix(seed: 1)
-        let (log, _) = try WriteAheadLog.open(disk.open(), identity: LogIdentity(cluster: 1, node: 2), settings: settings, nonces: { nonces.next() })
+        let (log, _) = try WriteAheadLog.open(
+            disk.open(), identity: LogIdentity(cluster: 1, node: 2), settings: settings, nonces: { nonces.next() })
         var zeroed: [Int] = []
         for index in 1... as PartialRangeFrom<UInt64> {
-            let entry = Entry(id: EntryID(term: Term(1), index: LogIndex(index)), body: .command(Command([UInt8](repeating: 7, count: 100_000))))
+            let entry = Entry(
+                id: EntryID(term: Term(1), index: LogIndex(index)),
+                body: .command(Command([UInt8](repeating: 7, count: 100_000))))
             try log.append([
                 LogWrite(
-                    sequence: WriteSequence(index), hardState: index == 1 ? HardState(term: Term(1), vote: nil) : nil, reset: nil, truncateFrom: nil,
+                    sequence: WriteSequence(index), hardState: index == 1 ? HardState(term: Term(1), vote: nil) : nil,
+                    reset: nil, truncateFrom: nil,
                     entries: [entry], commit: .zero, endsRecovery: false)
             ])
             _ = try log.sync()

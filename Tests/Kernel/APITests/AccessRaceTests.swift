@@ -27,8 +27,13 @@ struct AccessRaceTests {
     /// Ways to revoke the access of user `u` to secret `s`.
     static let revocations: [@Sendable (TestService) async throws -> Void] = [
         { service in try await service.changeIdentities { try $0.deleteInlinePolicy("p", on: .user("u")) } },
-        { service in try await service.attach(Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(caller)"}"#)), to: "s") },
-        { service in try await service.ok("TagResource", ["SecretId": "s", "Tags": [["Key": "closed", "Value": "yes"]]]) },
+        { service in
+            try await service.attach(
+                Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(caller)"}"#)), to: "s")
+        },
+        { service in
+            try await service.ok("TagResource", ["SecretId": "s", "Tags": [["Key": "closed", "Value": "yes"]]])
+        },
     ]
 
     private static let policy = Document.of(
@@ -40,7 +45,9 @@ struct AccessRaceTests {
         let isHeld = Atomic<Bool>(false)
         let service = try TestService { log in
             InterposedLog(log) { mutation, _, proceed in
-                if case .putSecretValue? = mutation.command.value as? SecretCommand, !isHeld.exchange(true, ordering: .relaxed) {
+                if case .putSecretValue? = mutation.command.value as? SecretCommand,
+                    !isHeld.exchange(true, ordering: .relaxed)
+                {
                     gate.yield(proceed)
                 } else {
                     proceed()
@@ -51,7 +58,8 @@ struct AccessRaceTests {
         try await service.create("s")
         let user = try await service.makeUser("u", policy: Self.policy)
         let put = service.begin(
-            "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
+            "PutSecretValue",
+            json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
         let proceed = try #require(await waiting.next())
         try await Self.revocations[row](service)
@@ -71,7 +79,8 @@ struct AccessRaceTests {
             }
         }
         let key = try #require(try service.store.accessKey(TestService.accessKeyID))
-        async let answer = service.call("CreateSecret", json: jsonText(["Name": "s", "ClientRequestToken": newToken()]))
+        async let answer = service.call(
+            "CreateSecret", json: jsonText(["Name": "s", "ClientRequestToken": newToken()]))
         var waiting = held.makeAsyncIterator()
         let proceed = try #require(await waiting.next())
         let change = PutAccessKey(id: TestService.accessKeyID, wrappedSecret: key.wrappedSecret, isActive: isActive)
@@ -98,11 +107,13 @@ struct AccessRaceTests {
         for name in ["s", "other"] { try await service.create(name) }
         let user = try await service.makeUser("u", policy: Self.policy)
         let put = service.begin(
-            "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "new", "ClientRequestToken": newToken()]), as: user)
+            "PutSecretValue",
+            json: jsonText(["SecretId": "s", "SecretString": "new", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
         let proceed = try #require(await waiting.next())
         try await service.ok("TagResource", ["SecretId": "other", "Tags": [["Key": "closed", "Value": "yes"]]])
-        try await service.attach(Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "other")
+        try await service.attach(
+            Document.of(Document.statement("Deny", ["*"], principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "other")
         proceed()
         #expect(try await put.get().status == 200)
         #expect(putCount.load(ordering: .relaxed) == 1)
@@ -178,7 +189,10 @@ struct AccessRaceTests {
         let service = try TestService()
         try await service.create("s", "old")
         let user = try await service.makeUser("u", policy: Document.everything)
-        let changes = [try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }.0, try put("new", in: service)]
+        let changes = [
+            try service.identityChange { try $0.deleteInlinePolicy("p", on: .user("u")) }.0,
+            try put("new", in: service),
+        ]
         let keys = AccessKeyDirectory(service.services, logger: service.services.state.logger)
         let principal = try #require(keys.find(user.accessKeyID)?.principal)
         let log = service.log
@@ -190,12 +204,16 @@ struct AccessRaceTests {
         let runs = Atomic(0)
         let discarded = Atomic(0)
         let outcome = try await eventLoop.submit {
-            var call = withRequest(method: "POST", path: "/", headers: [("host", TestService.host)], body: "{}", client: ClientPresence()) {
+            var call = withRequest(
+                method: "POST", path: "/", headers: [("host", TestService.host)], body: "{}", client: ClientPresence()
+            ) {
                 Call($0, from: principal, to: endpoint, at: now, on: eventLoop, services)
             }
             call.state.isCurrent = true
             return Reply<DecryptedValue>.result { () throws(APIError) in
-                try services.authorizer.read(call.key(ofSecret: "s"), call, discarding: { _ in discarded.add(1, ordering: .relaxed) }) {
+                try services.authorizer.read(
+                    call.key(ofSecret: "s"), call, discarding: { _ in discarded.add(1, ordering: .relaxed) }
+                ) {
                     call, rights throws(APIError) in
                     for change in runs.add(1, ordering: .relaxed).newValue == 1 ? changes : [] {
                         let done = DispatchSemaphore(value: 0)
@@ -224,7 +242,8 @@ struct AccessRaceTests {
         let key = SecretKey(account: Self.account, name: try #require(SecretName("s")))
         let secret = try #require(try service.store.reference(at: SecretAddress(key: key)))
         let secrets = service.services.state.account(Self.account, at: service.now, on: service.eventLoop)
-        let version = secrets.newVersion(VersionID(newToken()), (.string, SecretBytes(copying: value.utf8.span.bytes)), of: secret)
+        let version = secrets.newVersion(
+            VersionID(newToken()), (.string, SecretBytes(copying: value.utf8.span.bytes)), of: secret)
         return mutation(.putSecretValue(.init(secret: secret, version: version, stages: nil)), in: service)
     }
 
@@ -237,7 +256,9 @@ struct AccessRaceTests {
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<2 { #expect(try await service.call("GetSecretValue", json: request, as: reader).status == 200) }
         for _ in 0..<3 {
-            #expect(try await service.call("GetSecretValue", json: request, as: user).refusal.type == "AccessDeniedException")
+            #expect(
+                try await service.call("GetSecretValue", json: request, as: user).refusal.type
+                    == "AccessDeniedException")
             try await service.attach(Document.of(Document.statement(principal: #"{"AWS":"\#(Self.caller)"}"#)), to: "s")
             #expect(try await service.call("GetSecretValue", json: request, as: user).string("SecretString") == "value")
             try await service.ok("DeleteResourcePolicy", ["SecretId": "s"])
@@ -248,12 +269,14 @@ struct AccessRaceTests {
         let service = try TestService()
         try await service.create("s")
         let request = #"{"SecretId":"s"}"#
-        let policy = Document.of(Document.statement(if: #"{"DateLessThan":{"aws:CurrentTime":"2026-01-02T03:05:00Z"}}"#))
+        let policy = Document.of(
+            Document.statement(if: #"{"DateLessThan":{"aws:CurrentTime":"2026-01-02T03:05:00Z"}}"#))
         let user = try await service.makeUser("u", policy: policy)
         try await service.ok("GetSecretValue", ["SecretId": "s"])
         for _ in 0..<3 { #expect(try await service.call("GetSecretValue", json: request, as: user).status == 200) }
         service.advance(milliseconds: 60_000)
-        #expect(try await service.call("GetSecretValue", json: request, as: user).refusal.type == "AccessDeniedException")
+        #expect(
+            try await service.call("GetSecretValue", json: request, as: user).refusal.type == "AccessDeniedException")
     }
 
     @Test func `a write is authorized again if its secret is replaced under the same name`() async throws {
@@ -261,7 +284,9 @@ struct AccessRaceTests {
         let isHeld = Atomic<Bool>(false)
         let service = try TestService { log in
             InterposedLog(log) { mutation, _, proceed in
-                if case .putSecretValue? = mutation.command.value as? SecretCommand, !isHeld.exchange(true, ordering: .relaxed) {
+                if case .putSecretValue? = mutation.command.value as? SecretCommand,
+                    !isHeld.exchange(true, ordering: .relaxed)
+                {
                     gate.yield(proceed)
                 } else {
                     proceed()
@@ -272,7 +297,8 @@ struct AccessRaceTests {
         try await service.create("s")
         let user = try await service.makeUser("u", policy: Self.policy)
         let put = service.begin(
-            "PutSecretValue", json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
+            "PutSecretValue",
+            json: jsonText(["SecretId": "s", "SecretString": "late", "ClientRequestToken": newToken()]), as: user)
         var waiting = held.makeAsyncIterator()
         let proceed = try #require(await waiting.next())
         try await service.ok("DeleteSecret", ["SecretId": "s", "ForceDeleteWithoutRecovery": true])

@@ -8,7 +8,9 @@ struct AdmissionTests {
 
     private func share(_ name: String) -> CallerShare { CallerShare(account: String(name.prefix(1)), caller: name) }
 
-    private func queue(running: (Int, Int, Int) = (0, 0, 0), count: Int = 100, byteCount: Int = 1_000) -> FairQueue<String> {
+    private func queue(running: (Int, Int, Int) = (0, 0, 0), count: Int = 100, byteCount: Int = 1_000) -> FairQueue<
+        String
+    > {
         FairQueue(QueueLimits(running: running, waitingCount: count, waitingByteCount: byteCount, timeout: .seconds(5)))
     }
 
@@ -34,7 +36,10 @@ struct AdmissionTests {
 
     @Test func `one caller cannot take all of its account's slots, nor one account all slots`() {
         var queue = queue(running: (1, 2, 3))
-        #expect(["a1", "a1", "a2", "a3", "b1", "c1"].map { queue.startNow(for: share($0)) } == [true, false, true, false, true, false])
+        #expect(
+            ["a1", "a1", "a2", "a3", "b1", "c1"].map { queue.startNow(for: share($0)) } == [
+                true, false, true, false, true, false,
+            ])
     }
 
     @Test func `one caller may fill the queue, but is evicted until the shares are equal`() {
@@ -63,7 +68,9 @@ struct AdmissionTests {
     @Test func `all sessions of a role have one share, and each person has their own`() {
         func share(_ name: String, person: String? = nil) -> CallerShare {
             var session = Session(.role(id: "AROA1", name: "app"), name: name, issuedAt: 0, expiresAt: 1)
-            session.signIn = person.map { Session.SignIn(id: [], account: "123456789012", person: $0, hasSecondFactor: false, endsAt: 1) }
+            session.signIn = person.map {
+                Session.SignIn(id: [], account: "123456789012", person: $0, hasSecondFactor: false, endsAt: 1)
+            }
             return CallerShare(of: Principal(.session(session), in: "123456789012", accessKeyID: name))
         }
         #expect(share("one") == share("two") && share("one", person: "ann") == share("two", person: "ann"))
@@ -76,7 +83,8 @@ struct AdmissionTests {
         for second in [0, 6] { callers.record(root, action: "a", partition: "aws", at: now + .seconds(second)) }
         #expect(callers.persistentlyThrottled(at: now + .seconds(11)).isEmpty)
         callers.record(root, action: "b", partition: "aws", at: now + .seconds(12))
-        #expect(callers.persistentlyThrottled(at: now + .seconds(13)).map { [$0.name, $0.action] } == [[root.arn, "b"]])
+        #expect(
+            callers.persistentlyThrottled(at: now + .seconds(13)).map { [$0.name, $0.action] } == [[root.arn, "b"]])
         #expect(callers.persistentlyThrottled(at: now + .seconds(23)).isEmpty)
     }
 }

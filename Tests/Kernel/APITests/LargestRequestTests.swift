@@ -3,7 +3,8 @@ import Testing
 @testable import APISupport
 @testable import State
 
-/// JSON lets a client write each character as an escape sequence of six bytes, and Python's `json.dumps` does so for all but ASCII.
+/// JSON lets a client write each character as an escape sequence of six bytes, and Python's `json.dumps` does so for
+/// all but ASCII.
 @Suite("The largest legal request", .timeLimit(.minutes(5)))
 struct LargestRequestTests {
     private func escaped(_ text: String) -> String {
@@ -24,10 +25,14 @@ struct LargestRequestTests {
     /// character escaped. A `KmsKeyId` this long is accepted only below level `v0_6`.
     private func request(_ value: (name: String, text: String)) -> String {
         func letters(_ count: Int, _ letter: String = "🔑") -> String { String(repeating: letter, count: count) }
-        let tags = (0..<50).map { object([("Key", escaped("\($0 + 10)" + letters(126))), ("Value", escaped(letters(256)))]) }
+        let tags = (0..<50).map {
+            object([("Key", escaped("\($0 + 10)" + letters(126))), ("Value", escaped(letters(256)))])
+        }
         return object([
-            ("Name", escaped(letters(512, "n"))), ("ClientRequestToken", escaped(letters(64, "t"))), ("Description", escaped(letters(2_048))),
-            ("KmsKeyId", escaped(letters(2_048, "k"))), (value.name, escaped(value.text)), ("Tags", "[\(tags.joined(separator: ","))]"),
+            ("Name", escaped(letters(512, "n"))), ("ClientRequestToken", escaped(letters(64, "t"))),
+            ("Description", escaped(letters(2_048))),
+            ("KmsKeyId", escaped(letters(2_048, "k"))), (value.name, escaped(value.text)),
+            ("Tags", "[\(tags.joined(separator: ","))]"),
         ])
     }
 

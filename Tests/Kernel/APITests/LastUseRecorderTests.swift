@@ -16,8 +16,11 @@ struct LastUseRecorderTests {
     private func lastUse(of key: String, in service: TestService) async throws -> String? {
         // Proposes a mutation after the recorder's. Once it is answered, the recorder's mutations have been applied.
         try await service.makeAccount(TestService.account)
-        await withCheckedContinuation { continuation in service.log.applier.whenEverythingIsVisible { continuation.resume() } }
-        let identities = try service.services.identities.account(try #require(service.services.state.store.accounts().first))?.identities
+        await withCheckedContinuation { continuation in
+            service.log.applier.whenEverythingIsVisible { continuation.resume() }
+        }
+        let identities = try service.services.identities.account(
+            try #require(service.services.state.store.accounts().first))?.identities
         let use = try #require(identities?.lastUse(ofAccessKey: key)).use
         return use.map { "\($0.service) \(service.now.millisecondsSince1970 / 1_000 - $0.at)" }
     }
@@ -50,7 +53,9 @@ struct LastUseRecorderTests {
         let service = try TestService()
         let ann = try await service.makeUser("ann")
         _ = try await service.call("ListSecrets", json: "{}", as: ann)
-        let (change, _) = try service.identityChange { try $0.putInlinePolicy("q", Document.everything, on: .user("ann")) }
+        let (change, _) = try service.identityChange {
+            try $0.putInlinePolicy("q", Document.everything, on: .user("ann"))
+        }
         service.log.propose(change) { _ in }
         // The recorder builds its mutation from the current state, which is outdated by the time it is applied.
         service.services.everySecond()

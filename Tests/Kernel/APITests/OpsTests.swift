@@ -15,7 +15,9 @@ struct MetricsPageTests {
     @Test("each metric has a header, and label values are escaped")
     func page() {
         var page = MetricsPage()
-        page.add("a_total", .counter, "Counts.", [(labels: [("name", "x\"y\\z\n")], value: 3), (labels: [("name", "b")], value: 4)])
+        page.add(
+            "a_total", .counter, "Counts.",
+            [(labels: [("name", "x\"y\\z\n")], value: 3), (labels: [("name", "b")], value: 4)])
         page.add("b", .gauge, "One.", 5)
         page.add("c", .gauge, "None.", [(labels: [(String, String)], value: Int)]())
         #expect(
@@ -43,7 +45,8 @@ struct MetricsPageTests {
         for line in [
             #"d_seconds_bucket{operation="X",le="5e-05"} 1"#, #"d_seconds_bucket{operation="X",le="0.00025"} 1"#,
             #"d_seconds_bucket{operation="X",le="0.0005"} 2"#, #"d_seconds_bucket{operation="X",le="10.0"} 2"#,
-            #"d_seconds_bucket{operation="X",le="+Inf"} 3"#, #"d_seconds_sum{operation="X"} 20.00034"#, #"d_seconds_count{operation="X"} 3"#,
+            #"d_seconds_bucket{operation="X",le="+Inf"} 3"#, #"d_seconds_sum{operation="X"} 20.00034"#,
+            #"d_seconds_count{operation="X"} 3"#,
         ] { #expect(lines.contains(line), "\(line)") }
     }
 
@@ -52,20 +55,27 @@ struct MetricsPageTests {
         let counters = RequestCounters(services: Conclave.services)
         let reads = counters.counts(of: GetSecretValue.self, in: .secretsManager)
         await withTaskGroup(of: Void.self) { group in
-            for _ in 0..<8 { group.addTask { for _ in 0..<1_000 { reads.count(status: 200, error: nil, nanoseconds: 1_000) } } }
+            for _ in 0..<8 {
+                group.addTask { for _ in 0..<1_000 { reads.count(status: 200, error: nil, nanoseconds: 1_000) } }
+            }
         }
         reads.count(status: 400, error: "ResourceNotFoundException", nanoseconds: 2_000_000)
         reads.count(status: 400, error: "ThrottlingException", nanoseconds: 2_000_000)
         counters.other.count(status: 503, error: nil, nanoseconds: 1_000)
-        let all = counters.requests.filter { $0.value > 0 }.map { "\($0.labels.map { "\($0)=\($1)" }.joined(separator: ",")) \($0.value)" }
+        let all = counters.requests.filter { $0.value > 0 }.map {
+            "\($0.labels.map { "\($0)=\($1)" }.joined(separator: ",")) \($0.value)"
+        }
         #expect(
             all == [
                 "service=secretsmanager,operation=GetSecretValue,outcome=ok 8000",
                 "service=secretsmanager,operation=GetSecretValue,outcome=client_error 1",
-                "service=secretsmanager,operation=GetSecretValue,outcome=throttled 1", "service=other,operation=other,outcome=server_error 1",
+                "service=secretsmanager,operation=GetSecretValue,outcome=throttled 1",
+                "service=other,operation=other,outcome=server_error 1",
             ])
         #expect(
-            counters.durations.filter { $0.reading.count > 0 }.map { "\($0.labels[1].1) \($0.reading.count) \($0.reading.nanoseconds)" } == [
+            counters.durations.filter { $0.reading.count > 0 }.map {
+                "\($0.labels[1].1) \($0.reading.count) \($0.reading.nanoseconds)"
+            } == [
                 "GetSecretValue 8002 12000000", "other 1 1000",
             ])
     }
@@ -73,9 +83,14 @@ struct MetricsPageTests {
     @Test("all counters start at zero, so that the first errors show as an increase")
     func zeros() {
         let counters = RequestCounters(services: Conclave.services)
-        let names = Conclave.services.flatMap { service in service.operations.map { "\(service.name) \($0.name)" } } + ["other other"]
+        let names =
+            Conclave.services.flatMap { service in service.operations.map { "\(service.name) \($0.name)" } } + [
+                "other other"
+            ]
         #expect(counters.requests.count == names.count * RequestCounts.Outcome.allCases.count)
-        #expect(Set(counters.requests.map { "\($0.labels[0].1) \($0.labels[1].1)" }) == Set(names) && counters.requests.allSatisfy { $0.value == 0 })
+        #expect(
+            Set(counters.requests.map { "\($0.labels[0].1) \($0.labels[1].1)" }) == Set(names)
+                && counters.requests.allSatisfy { $0.value == 0 })
         #expect(counters.durations.count == names.count && counters.durations.allSatisfy { $0.reading.count == 0 })
     }
 }
@@ -96,7 +111,10 @@ struct OpsResponderTests {
     }
 
     /// Requests as sent by HAProxy's `option httpchk GET /health`, a browser, and Prometheus.
-    @Test(arguments: ["GET /health HTTP/1.0\r\n\r\n", "GET /health HTTP/1.0\r\nHost: h\r\n\r\n", "GET /health HTTP/1.1\r\nHost: h\r\n\r\n"])
+    @Test(arguments: [
+        "GET /health HTTP/1.0\r\n\r\n", "GET /health HTTP/1.0\r\nHost: h\r\n\r\n",
+        "GET /health HTTP/1.1\r\nHost: h\r\n\r\n",
+    ])
     func `health is served over HTTP 1.0 and 1.1`(request: String) throws {
         #expect(try answer(request).hasPrefix("HTTP/1.1 200 OK\r\n") && answer(request).hasSuffix("\r\n\r\n{}\n"))
         #expect(try answer(request, canServe: false).hasPrefix("HTTP/1.1 503 "))
@@ -106,7 +124,9 @@ struct OpsResponderTests {
     func `HEAD returns the status and length without a body`(path: String) throws {
         for version in ["HTTP/1.0\r\n\r\n", "HTTP/1.1\r\nHost: h\r\n\r\n"] {
             let output = try answer("HEAD \(path) \(version)")
-            #expect(output.hasPrefix("HTTP/1.1 200 OK\r\n") && output.hasSuffix("\r\n\r\n") && !output.contains("Content-Length: 0"))
+            #expect(
+                output.hasPrefix("HTTP/1.1 200 OK\r\n") && output.hasSuffix("\r\n\r\n")
+                    && !output.contains("Content-Length: 0"))
         }
         #expect(try answer("HEAD /health HTTP/1.0\r\n\r\n", canServe: false).hasPrefix("HTTP/1.1 503 "))
     }

@@ -30,11 +30,16 @@ struct RefusalAuditQuotaTests {
 
     @Test("all sessions of a role share half of its account's quota, and accounts are independent")
     mutating func halves() {
-        let counts = [admitted("1", role: "a"), admitted("1", role: "b"), admitted("1", role: "c"), admitted("2", role: "a")]
+        let counts = [
+            admitted("1", role: "a"), admitted("1", role: "b"), admitted("1", role: "c"), admitted("2", role: "a"),
+        ]
         #expect((500...530).contains(counts[0]) && counts[1] == counts[0] && counts[2] <= 1 && counts[3] == counts[0])
         let records = quota.takeSummaries()
         let later = quota.takeSummaries()
-        #expect(Set(records.map { $0[.detail] }) == ["count=\(6_000 - counts.prefix(3).reduce(0, +))", "count=\(2_000 - counts[3])"])
+        #expect(
+            Set(records.map { $0[.detail] }) == [
+                "count=\(6_000 - counts.prefix(3).reduce(0, +))", "count=\(2_000 - counts[3])",
+            ])
         #expect(later.isEmpty && quota.countedTotal == 8_000 - counts.reduce(0, +))
     }
 

@@ -32,7 +32,8 @@ struct WaitingTests {
     ) async throws -> (isFound: Bool?, time: Duration) {
         let start = ContinuousClock.now
         let answer = try service.begin(
-            target: "Test.AwaitSecret", of: "test", ["Milliseconds": milliseconds, "OutlivesClient": outlivesClient], from: client)
+            target: "Test.AwaitSecret", of: "test", ["Milliseconds": milliseconds, "OutlivesClient": outlivesClient],
+            from: client)
         for await _ in checks.stream { break }
         try await meanwhile()
         return (try await answer.get().json["Found"] as? Bool, .now - start)
@@ -97,7 +98,8 @@ private enum AwaitSecret: API.Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let checks = call.services.state.component(StateChecks.self)
-        return try call.wait(until: .now() + .milliseconds(input.milliseconds), endsWithClient: !input.outlivesClient) { store -> Bool? in
+        return try call.wait(until: .now() + .milliseconds(input.milliseconds), endsWithClient: !input.outlivesClient) {
+            store -> Bool? in
             defer { checks.continuation.yield() }
             return try store.secretCount() > 0 ? true : nil
         }.map { Output(isFound: $0 != nil) }

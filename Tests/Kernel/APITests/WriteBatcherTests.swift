@@ -11,7 +11,9 @@ import Testing
 @testable import State
 
 /// Returns an outcome that is unique to the account.
-private func outcome(for account: AccountID) -> Outcome { SecretName("\(account)").map { .failed(.secretAlreadyExists($0)) } ?? .done }
+private func outcome(for account: AccountID) -> Outcome {
+    SecretName("\(account)").map { .failed(.secretAlreadyExists($0)) } ?? .done
+}
 
 /// Records the size of each batch and completes its writes in reverse order. Writes for odd account numbers fail.
 private final class BatchRecordingLog: ReplicatedLog {
@@ -22,21 +24,30 @@ private final class BatchRecordingLog: ReplicatedLog {
         propose(together: [mutation]) { completion($1) }
     }
 
-    func propose(together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void) {
+    func propose(
+        together mutations: [Mutation], completion: @escaping @Sendable (Int, Result<Outcome, ProposalFailure>) -> Void
+    ) {
         sizes.withLock { $0.append(mutations.count) }
         Task {
             for (index, mutation) in mutations.enumerated().reversed() {
-                completion(index, mutation.account.rawValue.isMultiple(of: 2) ? .success(outcome(for: mutation.account)) : .failure(.overloaded))
+                completion(
+                    index,
+                    mutation.account.rawValue.isMultiple(of: 2)
+                        ? .success(outcome(for: mutation.account)) : .failure(.overloaded))
             }
         }
     }
 
-    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { completion(.success(())) }
+    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) {
+        completion(.success(()))
+    }
 }
 
 @Suite("Write batching within one event loop tick", .timeLimit(.minutes(5)))
 struct WriteBatcherTests {
-    @Test("writes are proposed together, and each gets its own outcome", arguments: [(1, [1]), (32, [32]), (70, [32, 32, 6])])
+    @Test(
+        "writes are proposed together, and each gets its own outcome",
+        arguments: [(1, [1]), (32, [32]), (70, [32, 32, 6])])
     func together(count: Int, sizes: [Int]) async throws {
         let log = BatchRecordingLog()
         let service = try TestService { _ in log }
@@ -44,7 +55,9 @@ struct WriteBatcherTests {
         let cluster = service.services.state
         let now = service.now
         let eventLoop = service.eventLoop
-        let replies = try await eventLoop.submit { accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) } }.get()
+        let replies = try await eventLoop.submit {
+            accounts.map { cluster.account($0, at: now, on: eventLoop).propose(.createAccount) }
+        }.get()
         for (number, reply) in replies.enumerated() {
             guard case .later(let answer) = reply else {
                 Issue.record("write \(number) is answered before the log has it")
@@ -70,7 +83,9 @@ struct WriteBatcherTests {
             }
         }
         let secrets = service.services.state.account(.nobody, at: service.now, on: service.eventLoop)
-        let replies = try await service.eventLoop.submit { (secrets.propose(.createAccount), secrets.propose(.migrate)) }.get()
+        let replies = try await service.eventLoop.submit {
+            (secrets.propose(.createAccount), secrets.propose(.migrate))
+        }.get()
         guard case (.later(let slow), .later(let refused)) = replies else {
             Issue.record("a write is answered before the log has it")
             return

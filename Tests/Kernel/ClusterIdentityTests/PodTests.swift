@@ -24,11 +24,15 @@ struct PodTests {
     }
 
     /// Returns a token like the one that Kubernetes mounts into a pod.
-    private static func token(_ name: String = "conclave-1", uid: String = "u-1", _ change: (inout TokenMaker) -> Void = { _ in }) -> SecretBytes {
+    private static func token(
+        _ name: String = "conclave-1", uid: String = "u-1", _ change: (inout TokenMaker) -> Void = { _ in }
+    ) -> SecretBytes {
         SecretBytes(copying: text(name, uid: uid, change).utf8.span.bytes)
     }
 
-    private static func text(_ name: String, uid: String = "u-1", _ change: (inout TokenMaker) -> Void = { _ in }) -> String {
+    private static func text(_ name: String, uid: String = "u-1", _ change: (inout TokenMaker) -> Void = { _ in })
+        -> String
+    {
         var maker = TokenMaker()
         maker.claims["aud"] = #"["conclave"]"#
         maker.claims["sub"] = #""system:serviceaccount:vault:conclave""#
@@ -41,16 +45,20 @@ struct PodTests {
 
     /// - Parameter lost: The nodes that count as unreachable.
     private func join(
-        as name: String = "conclave-1", at domain: String = "nodes", by token: SecretBytes = token(), key: PrivateKey? = nil, lost: Set<NodeID> = []
+        as name: String = "conclave-1", at domain: String = "nodes", by token: SecretBytes = token(),
+        key: PrivateKey? = nil, lost: Set<NodeID> = []
     ) async throws -> Result<NodeID, JoinError> {
         let service = ClusterJoinService(
-            store: cluster.store, logger: cluster.logs.logger, now: { TestCluster.now }, isLost: { lost.contains($0) }, catchUp: {}
+            store: cluster.store, logger: cluster.logs.logger, now: { TestCluster.now }, isLost: { lost.contains($0) },
+            catchUp: {}
         ) { [cluster] in try cluster.apply($0) }
         let member = try await TestListener.member(cluster, service: service)
         let pass = JoinPass.pod(token: token, authorities: [try Certificate(pem: cluster.first.authorityPEM).sha256])
-        let node = JoiningNode(peerAddress: .of("\(name).\(domain):8444"), apiAddress: .of("\(name).\(domain):8443"), version: "1.1")
+        let node = JoiningNode(
+            peerAddress: .of("\(name).\(domain):8444"), apiAddress: .of("\(name).\(domain):8443"), version: "1.1")
         let client = JoinClient(
-            pass: pass, key: try key ?? PrivateKey.generateP256(), node: node, group: MultiThreadedEventLoopGroup.singleton,
+            pass: pass, key: try key ?? PrivateKey.generateP256(), node: node,
+            group: MultiThreadedEventLoopGroup.singleton,
             logger: cluster.logs.logger)
         let result: Result<NodeID, JoinError>
         do throws(JoinError) {
@@ -62,7 +70,9 @@ struct PodTests {
         return result
     }
 
-    private var activeNodes: [NodeID] { get throws { try cluster.store.nodes().filter { $0.state == .active }.map(\.id) } }
+    private var activeNodes: [NodeID] {
+        get throws { try cluster.store.nodes().filter { $0.state == .active }.map(\.id) }
+    }
 
     @Test("a pod that trusts both CAs joins during a rotation, even through a member with an old certificate")
     func duringRotation() async throws {
@@ -72,12 +82,15 @@ struct PodTests {
         try cluster.apply(.cluster(.authority(.advance(from: since, nextNode: NodeID(2)))))
         let record = try #require(try cluster.store.clusterRecord())
         let renewed = try NodeIdentity(
-            first: NodeID(1), key: try PrivateKey.generateP256(), of: record, keyring: cluster.keyring, now: TestCluster.nowSeconds)
+            first: NodeID(1), key: try PrivateKey.generateP256(), of: record, keyring: cluster.keyring,
+            now: TestCluster.nowSeconds)
         let both = try Certificate.bundle(pem: record.trustedPEM)
         let pass = JoinPass.pod(token: Self.token(), authorities: Set(both.map(\.sha256)))
-        let node = JoiningNode(peerAddress: .of("conclave-1.nodes:8444"), apiAddress: .of("conclave-1.nodes:8443"), version: "1.1")
+        let node = JoiningNode(
+            peerAddress: .of("conclave-1.nodes:8444"), apiAddress: .of("conclave-1.nodes:8443"), version: "1.1")
         let client = JoinClient(
-            pass: pass, key: try PrivateKey.generateP256(), node: node, group: MultiThreadedEventLoopGroup.singleton, logger: cluster.logs.logger)
+            pass: pass, key: try PrivateKey.generateP256(), node: node, group: MultiThreadedEventLoopGroup.singleton,
+            logger: cluster.logs.logger)
         for identity in [cluster.first, renewed] {
             let member = try await TestListener.member(cluster, credential: identity.credential)
             let grant = try await client.join([member.address], now: TestCluster.now)
@@ -93,14 +106,20 @@ struct PodTests {
         #expect(try await join(key: key) == .success(NodeID(2)))
         #expect(try cluster.store.node(NodeID(2))?.name == "conclave-1/u-1")
         #expect(try await join(key: key) == .success(NodeID(2)))
-        #expect(try await join(by: Self.token(uid: "u-2"), key: key) == .success(NodeID(2)), "the pod was recreated with the same volume")
-        #expect(try await join(lost: [NodeID(2)]) == .failure(.refused(.podJoinedBefore)), "another holder of the token is refused")
+        #expect(
+            try await join(by: Self.token(uid: "u-2"), key: key) == .success(NodeID(2)),
+            "the pod was recreated with the same volume")
+        #expect(
+            try await join(lost: [NodeID(2)]) == .failure(.refused(.podJoinedBefore)),
+            "another holder of the token is refused")
         #expect(try activeNodes == [NodeID(1), NodeID(2)])
     }
 
     @Test("a token is refused under another pod's name")
     func otherName() async throws {
-        for name in ["conclave-2", "conclave-10", "conclave"] { #expect(try await join(as: name) == .failure(.refused(.podNameWrong))) }
+        for name in ["conclave-2", "conclave-10", "conclave"] {
+            #expect(try await join(as: name) == .failure(.refused(.podNameWrong)))
+        }
         #expect(try activeNodes == [NodeID(1)])
     }
 
@@ -118,7 +137,9 @@ struct PodTests {
     @Test("a pod does not replace a node of another site, even an unreachable one")
     func otherSite() async throws {
         #expect(try await join(at: "site-b") == .success(NodeID(2)))
-        #expect(try await join(at: "site-a", by: Self.token(uid: "u-2"), lost: [NodeID(2)]) == .failure(.refused(.podNameTaken)))
+        #expect(
+            try await join(at: "site-a", by: Self.token(uid: "u-2"), lost: [NodeID(2)])
+                == .failure(.refused(.podNameTaken)))
         #expect(try activeNodes == [NodeID(1), NodeID(2)])
     }
 
@@ -127,7 +148,9 @@ struct PodTests {
         let wanted = Self.text("conclave-2").split(separator: ".")
         let own = Self.text("conclave-1").split(separator: ".")
         let altered = [wanted[0], wanted[1], own[2]].joined(separator: ".")
-        #expect(try await join(as: "conclave-2", by: SecretBytes(copying: altered.utf8.span.bytes)) == .failure(.refused(.podRefused)))
+        #expect(
+            try await join(as: "conclave-2", by: SecretBytes(copying: altered.utf8.span.bytes))
+                == .failure(.refused(.podRefused)))
         #expect(try activeNodes == [NodeID(1)])
     }
 
@@ -140,8 +163,14 @@ struct PodTests {
             ("could not be validated", { $0.key = ProviderKey(rsaBitCount: 2_048) }),
             ("could not be validated", { $0.header["kid"] = #""two""# }),
             ("token issuer does not match the trusted issuer", { $0.claims["iss"] = #""https://elsewhere.example""# }),
-            ("token subject does not match the trusted service account", { $0.claims["sub"] = #""system:serviceaccount:vault:default""# }),
-            ("token subject does not match the trusted service account", { $0.claims["sub"] = #""system:serviceaccount:elsewhere:conclave""# }),
+            (
+                "token subject does not match the trusted service account",
+                { $0.claims["sub"] = #""system:serviceaccount:vault:default""# }
+            ),
+            (
+                "token subject does not match the trusted service account",
+                { $0.claims["sub"] = #""system:serviceaccount:elsewhere:conclave""# }
+            ),
             ("token is not bound to a pod", { $0.claims["kubernetes.io"] = #"{"namespace":"vault"}"# }),
         ]
         for (reason, change) in cases {

@@ -22,7 +22,9 @@ struct AnchorTests {
     func alongWithWrites() async throws {
         let disk = try TestCluster()
         let key = [UInt8]([7]).withUnsafeBytes { HMACKey($0.bytes) }
-        let trail = try Trail(path: try disk.path(of: 1, "audit"), key: key, failureMode: .refuse, logger: Logger(label: "test")) { 0 }
+        let trail = try Trail(
+            path: try disk.path(of: 1, "audit"), key: key, failureMode: .refuse, logger: Logger(label: "test")
+        ) { 0 }
         defer { withExtendedLifetime(disk) { trail.close() } }
         let cluster = try TestCluster { $0.trail = trail }
         let node = try await cluster.start(1, founding: [1])
@@ -33,7 +35,9 @@ struct AnchorTests {
             let record = AuditRecord(AuditFields(.write, "X"), at: 1, request: AuditID(high: 0, low: number))
             var mutation = cluster.mutation(number)
             mutation.origin = Origin(AuditRecordBuilder(record))
-            let result = await withCheckedContinuation { continuation in node.propose(together: [mutation]) { continuation.resume(returning: $1) } }
+            let result = await withCheckedContinuation { continuation in
+                node.propose(together: [mutation]) { continuation.resume(returning: $1) }
+            }
             #expect(result == .success(.done))
             #expect(try await trail.append(record, on: node.eventLoop).get())
             trail.receipts.add(record.request)

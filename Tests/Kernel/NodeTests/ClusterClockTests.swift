@@ -46,7 +46,8 @@ struct ClockTallyTests {
         let one = NodeID(1)
         let two = NodeID(2)
         let three = NodeID(3)
-        var tally = ClockTally(membership: Membership(voters: [one], learners: [two, three]), offsets: [one: 0, two: day, three: day])
+        var tally = ClockTally(
+            membership: Membership(voters: [one], learners: [two, three]), offsets: [one: 0, two: day, three: day])
         #expect(tally.verdict(on: day) == .wrong)
         tally.membership = Membership(voters: [one, two, three], outgoing: [one])
         #expect(tally.verdict(on: day) == .disputed)
@@ -76,7 +77,9 @@ struct ClusterClockTests {
         func jump(_ milliseconds: Int64) { reading.withLock { $0.wall += milliseconds } }
 
         func advance(_ milliseconds: Int64) {
-            reading.withLock { $0 = ClusterClock.Reading(wall: $0.wall + milliseconds, monotonic: $0.monotonic + milliseconds) }
+            reading.withLock {
+                $0 = ClusterClock.Reading(wall: $0.wall + milliseconds, monotonic: $0.monotonic + milliseconds)
+            }
         }
 
         func wait(for clock: ClusterClock, untilSecond second: UInt64 = 15) {
@@ -107,7 +110,9 @@ struct ClusterClockTests {
         #expect(clock.verdict(on: machine.trueTime) == .confirmed)
     }
 
-    @Test("the clock starts unconfirmed, and waiters are notified once enough peers respond", arguments: [Int64(0), 8 * day])
+    @Test(
+        "the clock starts unconfirmed, and waiters are notified once enough peers respond",
+        arguments: [Int64(0), 8 * day])
     func start(off milliseconds: Int64) {
         machine.jump(milliseconds)
         let clock = machine.boot(connectedTo: [])

@@ -20,7 +20,9 @@ struct FormatTests {
     ]
 
     @Test func `a membership has a fixed encoding`() {
-        let membership = Membership(voters: [NodeID(1), NodeID(258)], outgoing: [NodeID(3)], learners: [NodeID(4)], generation: 9, featureLevel: 2)
+        let membership = Membership(
+            voters: [NodeID(1), NodeID(258)], outgoing: [NodeID(3)], learners: [NodeID(4)], generation: 9,
+            featureLevel: 2)
         #expect(membership.encoded == Self.bytes)
         #expect(Membership(encoded: Self.bytes) == membership)
         for count in Self.bytes.indices { #expect(Membership(encoded: Array(Self.bytes[..<count])) == nil) }
@@ -31,12 +33,14 @@ struct FormatTests {
     }
 
     @Test func `the known-nodes file has a fixed encoding, and damage is reported`() throws {
-        let path = FileManager.default.temporaryDirectory.appendingPathComponent("nodes-" + Keyring.randomIdentifier()).path
+        let path = FileManager.default.temporaryDirectory.appendingPathComponent("nodes-" + Keyring.randomIdentifier())
+            .path
         defer { try? FileManager.default.removeItem(atPath: path) } // a leftover temporary file is harmless
         #expect(try KnownNodes.read(path) == [])
         let address = try #require(NodeAddress("a:1"))
         let node = NodeRecord(
-            id: NodeID(7), name: nil, peerAddress: address, apiAddress: address, publicKeys: [], addedAt: Timestamp(millisecondsSince1970: 3),
+            id: NodeID(7), name: nil, peerAddress: address, apiAddress: address, publicKeys: [],
+            addedAt: Timestamp(millisecondsSince1970: 3),
             state: .active, version: "1")
         try KnownNodes.write([node, node], to: path)
         let row = [0, 0, 0, UInt8(node.encode().count)] + node.encode()

@@ -39,7 +39,9 @@ struct LeaderTasksTests {
         #expect(try await oldState.submit(cluster.mutation(1)) == .done)
 
         _ = try await old.transferLeadership(to: nil).get()
-        try await TestCluster.until("the task's move to the next leader") { !tasks[index].isRunning && tasks.contains { $0.isRunning } }
+        try await TestCluster.until("the task's move to the next leader") {
+            !tasks[index].isRunning && tasks.contains { $0.isRunning }
+        }
         await #expect(throws: ProposalFailure.self) { try await oldState.submit(cluster.mutation(2)) }
         let newState = try #require(tasks.first { $0.isRunning }?.handles.withLock { $0.last })
         #expect(try await newState.submit(cluster.mutation(2)) == .done, "the refused mutation was not applied")

@@ -30,7 +30,11 @@ struct RekeyPlanTests {
         let done = NodeID(1)
         let behind = NodeID(2)
         let silent = NodeID(3)
-        #expect(RekeyPlan.pendingNodes(in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [behind, silent])
+        #expect(
+            RekeyPlan.pendingNodes(
+                in: state(phase), members: [silent, done, behind, silent], through: [done: 70, behind: 60]) == [
+                    behind, silent,
+                ])
         #expect(next(phase, awaited: [silent]) == nil)
         #expect(next(phase) == .advance(from: 70, nextNode: NodeID(9)))
     }

@@ -8,7 +8,9 @@ import Testing
 struct StateHashesTests {
     private func makeHashes(_ texts: [UInt64: String]) -> StateHashes {
         let hashes = StateHashes()
-        for (index, text) in texts.sorted(by: { $0.key < $1.key }) { hashes.add(SHA256.hash(text.utf8.span.bytes), at: index) }
+        for (index, text) in texts.sorted(by: { $0.key < $1.key }) {
+            hashes.add(SHA256.hash(text.utf8.span.bytes), at: index)
+        }
         return hashes
     }
 
@@ -32,7 +34,9 @@ struct StateHashesTests {
         own.add(checksum: 2, at: 80, isPeriodic: true)
         peer.add(checksum: 3, at: 80, isPeriodic: true)
         for index: UInt64 in 81..<90 { peer.add(checksum: index, at: index, isPeriodic: false) }
-        #expect(own.compare(changes: peer.all, checksums: peer.recentChecksums) == .init(index: 80, isEqual: false, coversRows: true))
+        #expect(
+            own.compare(changes: peer.all, checksums: peer.recentChecksums)
+                == .init(index: 80, isEqual: false, coversRows: true))
         #expect(own.divergence(fromChecksums: [peer.recentChecksums, peer.recentChecksums], voterCount: 3) == 80)
     }
 

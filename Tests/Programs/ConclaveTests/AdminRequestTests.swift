@@ -13,7 +13,8 @@ import Testing
 /// The CLI and nodes of different releases must stay compatible. The examples are the request lines of release 0.9.
 struct AdminRequestTests {
     private static let types: [any AdminRequest.Type] = [
-        ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self, RotationRequest.self,
+        ClusterRequest.self, AccountRequest.self, ProviderRequest.self, AccessQuery.self, SealRequest.self,
+        RotationRequest.self,
         RegionRequest.self, AuditRequest.self, BackupRequest.self, RestoreRequest.self,
     ]
 
@@ -29,7 +30,10 @@ struct AdminRequestTests {
         (ClusterRequest.rotateAuthority(finishing: true), #"{"rotateAuthority":{"finishing":true}}"#),
         (AccountRequest.list, #"{"account":{"_0":{"list":{}}}}"#),
         (AccountRequest.create(number: nil, alias: "a"), #"{"account":{"_0":{"create":{"alias":"a"}}}}"#),
-        (AccountRequest.setDisabled(true, account: "a"), #"{"account":{"_0":{"setDisabled":{"_0":true,"account":"a"}}}}"#),
+        (
+            AccountRequest.setDisabled(true, account: "a"),
+            #"{"account":{"_0":{"setDisabled":{"_0":true,"account":"a"}}}}"#
+        ),
         (ProviderRequest.providerKeys(of: "p", keySet: nil), #"{"providerKeys":{"of":"p"}}"#),
         (ProviderRequest.providerKeys(of: "p", keySet: "k"), #"{"providerKeys":{"keySet":"k","of":"p"}}"#),
         (
@@ -37,17 +41,26 @@ struct AdminRequestTests {
             #"{"explainAccess":{"_0":{"action":"a","context":{"k":["v"]},"principal":"p","resource":"*"}}}"#
         ),
         (SealRequest.list, #"{"seals":{"_0":{"list":{}}}}"#),
-        (SealRequest.add(name: "n", .file(path: "f")), #"{"seals":{"_0":{"add":{"_1":{"file":{"path":"f"}},"name":"n"}}}}"#),
+        (
+            SealRequest.add(name: "n", .file(path: "f")),
+            #"{"seals":{"_0":{"add":{"_1":{"file":{"path":"f"}},"name":"n"}}}}"#
+        ),
         (SealRequest.open(share: [1, 2]), #"{"seals":{"_0":{"open":{"share":[1,2]}}}}"#),
         (RotationRequest.resumeRotations, #"{"resumeRotations":{}}"#),
         (RegionRequest.list, #"{"region":{"_0":{"list":{}}}}"#),
         (RegionRequest.createToken(validSeconds: 60), #"{"region":{"_0":{"createToken":{"validSeconds":60}}}}"#),
-        (RegionRequest.promote(from: "r", acceptsLoss: true, plan: nil), #"{"region":{"_0":{"promote":{"acceptsLoss":true,"from":"r"}}}}"#),
+        (
+            RegionRequest.promote(from: "r", acceptsLoss: true, plan: nil),
+            #"{"region":{"_0":{"promote":{"acceptsLoss":true,"from":"r"}}}}"#
+        ),
         (AuditRequest.secrets, #"{"audit":{"_0":{"secrets":{}}}}"#),
         (AuditRequest.overview(command: "c"), #"{"audit":{"_0":{"overview":{"command":"c"}}}}"#),
         (BackupRequest.status, #"{"backups":{"_0":{"status":{}}}}"#),
         (BackupRequest.seals, #"{"backups":{"_0":{"seals":{}}}}"#),
-        (BackupRequest.schedule(intervalSeconds: 60, keptCount: 2), #"{"backups":{"_0":{"schedule":{"intervalSeconds":60,"keptCount":2}}}}"#),
+        (
+            BackupRequest.schedule(intervalSeconds: 60, keptCount: 2),
+            #"{"backups":{"_0":{"schedule":{"intervalSeconds":60,"keptCount":2}}}}"#
+        ),
         (RestoreRequest.propose(mutation: Data([1, 2, 3])), #"{"propose":{"mutation":"AQID"}}"#),
     ]
 

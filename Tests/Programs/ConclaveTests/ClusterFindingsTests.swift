@@ -11,11 +11,13 @@ struct ClusterFindingsTests {
         let level = FeatureLevel.newest.rawValue
         let nodes = (1...3 as ClosedRange<UInt64>).map { id in
             ClusterStatus.Row(
-                id: id, peerAddress: "node-\(id):8444", apiAddress: "node-\(id):8443", role: id == 1 ? "leader" : "follower", leader: 1, voter: true,
+                id: id, peerAddress: "node-\(id):8444", apiAddress: "node-\(id):8443",
+                role: id == 1 ? "leader" : "follower", leader: 1, voter: true,
                 applied: 100, certificateDays: 3, version: "0.9.0", levelMax: level, state: "active")
         }
         var status = ClusterStatus(
-            clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy, toleratedLosses: 1, level: level)
+            clusterID: "c", region: "us-east-1", node: 1, leader: 1, term: 1, nodes: nodes, health: .healthy,
+            toleratedLosses: 1, level: level)
         change(&status)
         return ClusterFindings(status, expectedIndex: 100).all.map { "\($0.severity.rawValue) \($0.code)" }
     }

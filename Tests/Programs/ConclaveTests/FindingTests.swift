@@ -11,19 +11,25 @@ import Testing
 struct FindingTests {
     private let start = ContinuousClock.now
 
-    private func time(_ seconds: Int64) -> Timestamp { Timestamp(millisecondsSince1970: 1_800_000_000_123 + seconds * 1_000) }
+    private func time(_ seconds: Int64) -> Timestamp {
+        Timestamp(millisecondsSince1970: 1_800_000_000_123 + seconds * 1_000)
+    }
 
     private func finding(
-        _ subject: String, _ severity: Finding.Severity = .warning, account: UInt64? = nil, since: Int64? = nil, grace: Int = 0,
+        _ subject: String, _ severity: Finding.Severity = .warning, account: UInt64? = nil, since: Int64? = nil,
+        grace: Int = 0,
         isConfidential: Bool = false
     ) -> Finding {
         Finding(
-            "some-fault", severity, subject: subject, owner: account.flatMap(AccountID.init(rawValue:)).map { .secret($0, arn: subject) } ?? .cluster,
+            "some-fault", severity, subject: subject,
+            owner: account.flatMap(AccountID.init(rawValue:)).map { .secret($0, arn: subject) } ?? .cluster,
             text: "Text.", advice: "conclave fix --data-dir DIRECTORY", since: since.map(time), grace: .seconds(grace),
             isConfidential: isConfidential)
     }
 
-    private func note(_ found: [Finding], in tracker: inout FindingTracker, at seconds: Int64) -> [FindingTracker.Change.Kind] {
+    private func note(_ found: [Finding], in tracker: inout FindingTracker, at seconds: Int64) -> [FindingTracker.Change
+        .Kind]
+    {
         tracker.update(found, at: start + .seconds(seconds), time: time(seconds)).map(\.kind)
     }
 
@@ -31,7 +37,8 @@ struct FindingTests {
     func grace() {
         var tracker = FindingTracker()
         let found = [finding("a", grace: 10)]
-        #expect(note(found, in: &tracker, at: 0) + note([], in: &tracker, at: 8) + note(found, in: &tracker, at: 12) == [])
+        #expect(
+            note(found, in: &tracker, at: 0) + note([], in: &tracker, at: 8) + note(found, in: &tracker, at: 12) == [])
         #expect(note(found, in: &tracker, at: 22) == [.begins])
         #expect(note(found, in: &tracker, at: 24) == [])
         #expect(tracker.shown.map(\.since) == [time(12)])
@@ -79,7 +86,9 @@ struct FindingTests {
 
     @Test("owner, time and count round-trip through JSON")
     func json() throws {
-        let findings = [finding("a", since: 1), finding("b", account: 7, since: 2), finding("c", account: 7, since: 3).overflow(4)]
+        let findings = [
+            finding("a", since: 1), finding("b", account: 7, since: 2), finding("c", account: 7, since: 3).overflow(4),
+        ]
         #expect(try JSONDecoder().decode([Finding].self, from: JSONEncoder().encode(findings)) == findings)
     }
 
@@ -93,7 +102,9 @@ struct FindingTests {
         #expect(lines[3] == "    Fix: conclave fix --data-dir '/my data'")
     }
 
-    @Test("a failing or hanging check is reported, keeps its findings, and blocks no other check", .timeLimit(.minutes(5)))
+    @Test(
+        "a failing or hanging check is reported, keeps its findings, and blocks no other check", .timeLimit(.minutes(5))
+    )
     func failingChecks() async throws {
         let registry = FindingRegistry(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let isBroken = Mutex(false)
@@ -110,7 +121,9 @@ struct FindingTests {
         ]
         let node = FindingMonitor.NodeProbe(id: 1, now: { time(0) }, isServing: { true }, isDiskHanging: { false })
         let monitor = FindingMonitor(node, checks: checks, registry: registry, checkTimeout: .milliseconds(50))
-        for (breaks, subjects) in [(false, ["kept"]), (true, ["Failing on node 1", "Hanging on node 1", "kept", "new"]), (false, ["kept"])] {
+        for (breaks, subjects) in [
+            (false, ["kept"]), (true, ["Failing on node 1", "Hanging on node 1", "kept", "new"]), (false, ["kept"]),
+        ] {
             isBroken.withLock { $0 = breaks }
             while !registry.isComplete || registry.shown.map(\.subject).sorted() != subjects {
                 monitor.triggerRound()
@@ -124,7 +137,9 @@ struct FindingTests {
     @Test("only entries committed at least ten seconds ago are due on every node")
     func lag() {
         let history = CommitHistory()
-        let due = (0...7).map { history.expectedIndex(recording: UInt64(100_000 * ($0 + 1)), at: start + .seconds(2 * $0)) }
+        let due = (0...7).map {
+            history.expectedIndex(recording: UInt64(100_000 * ($0 + 1)), at: start + .seconds(2 * $0))
+        }
         #expect(due == [0, 0, 0, 0, 0, 100_000, 200_000, 300_000])
     }
 }

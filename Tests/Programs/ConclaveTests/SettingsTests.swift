@@ -17,11 +17,15 @@ private func settings(
         try SettingsFile(text, path: "/etc/c.yaml", names: ServeSettings.names, lists: ServeSettings.listSettings)
     }
     return try ServeSettings(
-        SettingsSource(flags: flags.merging(["data-dir": "/d"]) { given, _ in given }, variable: { variables[$0] }, file: file))
+        SettingsSource(
+            flags: flags.merging(["data-dir": "/d"]) { given, _ in given }, variable: { variables[$0] }, file: file))
 }
 
-private func refusal(_ flags: [String: String] = [:], variables: [String: String] = [:], file: String? = nil) -> String? {
-    do throws(CommandFailure) { _ = try settings(flags, variables: variables, file: file) } catch { return error.description }
+private func refusal(_ flags: [String: String] = [:], variables: [String: String] = [:], file: String? = nil) -> String?
+{
+    do throws(CommandFailure) { _ = try settings(flags, variables: variables, file: file) } catch {
+        return error.description
+    }
     return nil
 }
 
@@ -41,13 +45,18 @@ struct SettingsTests {
     func origins(name: String) {
         let variable = EnvironmentVariables.name(of: name)
         #expect(refusal([name: "nowhere"])?.hasPrefix("'nowhere' (--\(name)) is not an address") == true)
-        #expect(refusal(variables: [variable: "nowhere"])?.hasPrefix("'nowhere' (\(variable)) is not an address") == true)
-        #expect(refusal(file: "\(name): nowhere")?.hasPrefix("'nowhere' (\(name) in '/etc/c.yaml') is not an address") == true)
+        #expect(
+            refusal(variables: [variable: "nowhere"])?.hasPrefix("'nowhere' (\(variable)) is not an address") == true)
+        #expect(
+            refusal(file: "\(name): nowhere")?.hasPrefix("'nowhere' (\(name) in '/etc/c.yaml') is not an address")
+                == true)
     }
 
     @Test("a wildcard or empty host is refused with a hint at the unspecified address", arguments: ["*:8443", ":8443"])
     func everywhere(text: String) {
-        for name in ["listen", "peer-listen", "ops-listen"] { #expect(refusal([name: text])?.contains("write 0.0.0.0:8443, or [::]:8443") == true) }
+        for name in ["listen", "peer-listen", "ops-listen"] {
+            #expect(refusal([name: text])?.contains("write 0.0.0.0:8443, or [::]:8443") == true)
+        }
     }
 
     @Test("the unspecified address is never advertised", arguments: ["0.0.0.0", "0", "[::]", "[0::0]"])
@@ -55,13 +64,17 @@ struct SettingsTests {
         #expect(refusal(["peer-advertise": "\(host):1"])?.contains("stands for every address") == true)
         let message = refusal(variables: ["CONCLAVE_PEER_LISTEN": "\(host):1"])
         #expect(message?.hasPrefix("'\(host):1' (CONCLAVE_PEER_LISTEN) stands for every address") == true)
-        #expect(try settings(["listen": "\(host):1", "peer-advertise": "n:2"]).apiAddress(port: 1)?.description == "n:1")
+        #expect(
+            try settings(["listen": "\(host):1", "peer-advertise": "n:2"]).apiAddress(port: 1)?.description == "n:1")
     }
 
     @Test("the advertised API host is in the certificate, whichever setting provides it")
     func apiHosts() throws {
-        let everywhere = try settings(["listen": "0.0.0.0:1", "peer-listen": "0.0.0.0:2", "peer-advertise": "node-2.example:2"])
-        #expect(everywhere.apiAddress(port: 1)?.host == "node-2.example" && everywhere.apiHosts.contains("node-2.example"))
+        let everywhere = try settings([
+            "listen": "0.0.0.0:1", "peer-listen": "0.0.0.0:2", "peer-advertise": "node-2.example:2",
+        ])
+        #expect(
+            everywhere.apiAddress(port: 1)?.host == "node-2.example" && everywhere.apiHosts.contains("node-2.example"))
         let named = try settings(["listen": "127.0.0.1:0", "api-advertise": "a.example:1", "tls-names": "b.example"])
         #expect(named.apiHosts == ["b.example", "127.0.0.1", "a.example"])
     }
@@ -72,7 +85,9 @@ struct SettingsTests {
             "tls-names: a.example, 10.0.0.1 ,b.example,", "tls-names: [a.example, 10.0.0.1, b.example]",
             "tls-names:\n- a.example\n- 10.0.0.1, b.example\n",
         ])
-    func lists(file: String) throws { #expect(try settings(file: file).tlsNames == ["a.example", "10.0.0.1", "b.example"]) }
+    func lists(file: String) throws {
+        #expect(try settings(file: file).tlsNames == ["a.example", "10.0.0.1", "b.example"])
+    }
 
     @Test("join addresses are a list")
     func members() throws {
@@ -84,10 +99,14 @@ struct SettingsTests {
 
     @Test(
         "an empty value in the file counts as unset",
-        arguments: ["ops-listen:", "ops-listen: ~", "ops-listen: null", "ops-listen: ''", "~", "", "# nothing", "tls-names: []\njoin:\nlog-level:"])
+        arguments: [
+            "ops-listen:", "ops-listen: ~", "ops-listen: null", "ops-listen: ''", "~", "", "# nothing",
+            "tls-names: []\njoin:\nlog-level:",
+        ])
     func empty(file: String) throws {
         let found = try settings(file: file)
-        #expect(found.opsAddress == nil && found.tlsNames.isEmpty && found.joinAddresses.isEmpty && found.logLevel == .info)
+        #expect(
+            found.opsAddress == nil && found.tlsNames.isEmpty && found.joinAddresses.isEmpty && found.logLevel == .info)
     }
 
     @Test("an empty flag is refused for a single value and clears a list")
@@ -107,12 +126,18 @@ struct SettingsTests {
 
     @Test("numbers outside their range are refused", arguments: ["0", "-1", "many", "1.5", "9999999999999999999999"])
     func numbers(text: String) {
-        #expect(refusal(["connections-max": text]) == "'\(text)' (--connections-max) is not a whole number from 1 to 1000000")
+        #expect(
+            refusal(["connections-max": text])
+                == "'\(text)' (--connections-max) is not a whole number from 1 to 1000000")
     }
 
-    @Test("names that are invalid in a certificate are refused", arguments: ["b\u{FC}cher.example", "a b", "https://a.example", "a_b/c"])
+    @Test(
+        "names that are invalid in a certificate are refused",
+        arguments: ["b\u{FC}cher.example", "a b", "https://a.example", "a_b/c"])
     func names(text: String) {
-        #expect(refusal(["tls-names": "ok.example,\(text)"])?.hasPrefix("'\(text)' (--tls-names) is not a DNS name") == true)
+        #expect(
+            refusal(["tls-names": "ok.example,\(text)"])?.hasPrefix("'\(text)' (--tls-names) is not a DNS name") == true
+        )
     }
 }
 
@@ -121,34 +146,50 @@ struct SettingsFileTests {
     @Test(
         "an error is reported on one line, with its location",
         arguments: [
-            ("listen: a:1\nlisten: b:1", "'listen' appears twice"), ("listn: a:1", "unknown setting 'listn'"), ("- a", "one mapping"),
+            ("listen: a:1\nlisten: b:1", "'listen' appears twice"), ("listn: a:1", "unknown setting 'listn'"),
+            ("- a", "one mapping"),
             ("data-dir=/d", "one mapping"),
-            ("log-level: info\nlisten: *:8443", "line 2: did not find expected alphabetic or numeric character; put a value that begins with * or ["),
+            (
+                "log-level: info\nlisten: *:8443",
+                "line 2: did not find expected alphabetic or numeric character; put a value that begins with * or ["
+            ),
             ("listen: [::]:8443", "into quotes"), ("\tlisten: a:1", "line 1: "),
         ])
     func faults(text: String, expected: String) {
         let message = refusal(file: text)
-        #expect(message?.contains(expected) == true && message?.contains("'/etc/c.yaml'") == true, "\(message ?? "nothing")")
+        #expect(
+            message?.contains(expected) == true && message?.contains("'/etc/c.yaml'") == true, "\(message ?? "nothing")"
+        )
         #expect(message?.contains("\n") == false)
     }
 
     @Test("Windows line endings are accepted")
-    func lineEnds() throws { #expect(try settings(file: "listen: 127.0.0.1:1\r\ntls-names:\r\n  - a\r\n  - b\r\n").tlsNames == ["a", "b"]) }
+    func lineEnds() throws {
+        #expect(try settings(file: "listen: 127.0.0.1:1\r\ntls-names:\r\n  - a\r\n  - b\r\n").tlsNames == ["a", "b"])
+    }
 }
 
 @Suite("Environment variables")
 struct VariableTests {
     @Test("only unknown variables are reported")
     func unknown() {
-        let names = ["LISTEN", "CONFIG", "JOIN_TOKEN", "SECRET_ACCESS_KEY", "STATE_DIR", "LISTN", "DATADIR"].map { "CONCLAVE_" + $0 }
-        #expect(EnvironmentVariables.unknown(among: names, settings: ServeSettings.names) == ["CONCLAVE_DATADIR", "CONCLAVE_LISTN"])
+        let names = ["LISTEN", "CONFIG", "JOIN_TOKEN", "SECRET_ACCESS_KEY", "STATE_DIR", "LISTN", "DATADIR"].map {
+            "CONCLAVE_" + $0
+        }
+        #expect(
+            EnvironmentVariables.unknown(among: names, settings: ServeSettings.names) == [
+                "CONCLAVE_DATADIR", "CONCLAVE_LISTN",
+            ])
     }
 
     @Test("Kubernetes variables for a service named conclave are not reported")
     func services() {
-        let suffixes = ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_API", "PORT", "PORT_8443_TCP", "PORT_8443_TCP_ADDR"]
+        let suffixes = [
+            "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_API", "PORT", "PORT_8443_TCP", "PORT_8443_TCP_ADDR",
+        ]
         let names = suffixes.map { "CONCLAVE_" + $0 } + suffixes.map { "CONCLAVE_PEERS_" + $0 }
         #expect(EnvironmentVariables.unknown(among: names, settings: ServeSettings.names).isEmpty)
-        #expect(EnvironmentVariables.unknown(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == ["CONCLAVE_PORT"])
+        #expect(
+            EnvironmentVariables.unknown(among: ["CONCLAVE_PORT"], settings: ServeSettings.names) == ["CONCLAVE_PORT"])
     }
 }

@@ -7,15 +7,18 @@ import Testing
 /// Every operation that bypasses the authorizer or the signature check must be listed here.
 struct ShippedServicesTests {
     private func operations(where isWanted: (any API.Operation.Type) -> Bool) -> [String] {
-        Conclave.services.flatMap { service in service.operations.filter(isWanted).map { "\(service.name):\($0.name)" } }.sorted()
+        Conclave.services.flatMap { service in service.operations.filter(isWanted).map { "\(service.name):\($0.name)" }
+        }.sorted()
     }
 
     @Test func `only session operations and those that filter their results authorize themselves`() {
         let deciding = operations { $0.isSelfAuthorizing && !($0 is any ReadOperation.Type) }
         #expect(
             deciding == [
-                "conclave:EndConsoleSession", "conclave:ListMissingRights", "conclave:RenewConsoleSession", "conclave:SearchParameters",
-                "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole", "sts:AssumeRoleWithWebIdentity",
+                "conclave:EndConsoleSession", "conclave:ListMissingRights", "conclave:RenewConsoleSession",
+                "conclave:SearchParameters",
+                "conclave:SearchSecrets", "conclave:WatchSecrets", "ssm:GetParameters", "sts:AssumeRole",
+                "sts:AssumeRoleWithWebIdentity",
                 "sts:GetConsoleSession", "sts:GetFederationToken", "sts:GetSessionToken",
             ])
         #expect(operations { !$0.isSelfAuthorizing }.contains("kms:Decrypt"))
@@ -24,20 +27,29 @@ struct ShippedServicesTests {
     @Test func `only the listed reads authorize within their read snapshot`() {
         #expect(
             operations { $0 is any ReadOperation.Type } == [
-                "secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory", "ssm:GetParametersByPath", "ssm:ListTagsForResource",
+                "secretsmanager:GetSecretValue", "ssm:GetParameter", "ssm:GetParameterHistory",
+                "ssm:GetParametersByPath", "ssm:ListTagsForResource",
             ])
     }
 
     @Test func `only the listed admin queries are exposed, and only four work without a quorum`() {
-        let adminQueries = Conclave.services.filter { $0.components.contains { $0 == AdminQueryContext.self } }.flatMap(\.operations)
+        let adminQueries = Conclave.services.filter { $0.components.contains { $0 == AdminQueryContext.self } }.flatMap(
+            \.operations)
         #expect(
             adminQueries.map { $0.name }.sorted() == [
-                "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus", "GetSecretUsage", "GetStatus",
+                "DescribeBackups", "DescribeSignIn", "ExplainAccess", "GetAuditCost", "GetClusterStatus",
+                "GetSecretUsage", "GetStatus",
                 "ListRegions",
-                "ListSeals", "ListSecretAccess", "ListSignInSessions", "ListSnapshots", "SearchAuditRecords", "VerifyAuditTrail",
+                "ListSeals", "ListSecretAccess", "ListSignInSessions", "ListSnapshots", "SearchAuditRecords",
+                "VerifyAuditTrail",
             ])
-        #expect(adminQueries.filter { $0.isReadOnly }.map { $0.name }.sorted() == ["DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals"])
+        #expect(
+            adminQueries.filter { $0.isReadOnly }.map { $0.name }.sorted() == [
+                "DescribeBackups", "GetClusterStatus", "GetStatus", "ListSeals",
+            ])
     }
 
-    @Test func `only one operation needs no signature`() { #expect(operations { $0.isUnsigned } == ["sts:AssumeRoleWithWebIdentity"]) }
+    @Test func `only one operation needs no signature`() {
+        #expect(operations { $0.isUnsigned } == ["sts:AssumeRoleWithWebIdentity"])
+    }
 }

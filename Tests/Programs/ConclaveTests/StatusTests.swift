@@ -15,14 +15,16 @@ import Testing
 struct StatusTests {
     private func row(_ id: UInt64, _ role: String, leader: UInt64?, state: String = "active") -> ClusterStatus.Row {
         ClusterStatus.Row(
-            id: id, peerAddress: "n\(id):1", apiAddress: "n\(id):2", role: role, leader: leader, voter: role != "learner",
+            id: id, peerAddress: "n\(id):1", apiAddress: "n\(id):2", role: role, leader: leader,
+            voter: role != "learner",
             term: role == "unreachable" ? nil : 1, version: "1", state: state)
     }
 
     private func text(_ rows: [ClusterStatus.Row], _ health: ClusterStatus.Health, toleratedLosses: Int?) -> String {
         ClusterTable.text(
             ClusterStatus(
-                clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == "leader" }?.id, term: 1, nodes: rows, health: health,
+                clusterID: "c", region: "r", node: 1, leader: rows.first { $0.role == "leader" }?.id, term: 1,
+                nodes: rows, health: health,
                 toleratedLosses: toleratedLosses)
         ).plain
     }
@@ -30,10 +32,13 @@ struct StatusTests {
     @Test("the status says how many more nodes may fail")
     func toleratedLosses() {
         let two = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
-        #expect(text(two, .healthy, toleratedLosses: 0).hasSuffix("\nNo further node may be lost, or the cluster stops serving.\n"))
+        #expect(
+            text(two, .healthy, toleratedLosses: 0).hasSuffix(
+                "\nNo further node may be lost, or the cluster stops serving.\n"))
         #expect(text(two, .healthy, toleratedLosses: 1).hasSuffix("\nOne more node may be lost.\n"))
         #expect(text(two, .healthy, toleratedLosses: 2).hasSuffix("\n2 more nodes may be lost.\n"))
-        #expect(text(two, .noQuorum, toleratedLosses: nil).hasSuffix("when more than half of the voting nodes answer.\n"))
+        #expect(
+            text(two, .noQuorum, toleratedLosses: nil).hasSuffix("when more than half of the voting nodes answer.\n"))
         // A node of the previous release does not report `toleratedLosses`.
         #expect(!text(two, .healthy, toleratedLosses: nil).contains("lost"))
     }
@@ -48,9 +53,12 @@ struct StatusTests {
             facts.leader = NodeID(1)
             facts.commit = LogIndex(5_000)
             facts.applied = LogIndex(applied)
-            return NodeStatus(facts, id: id, diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0, version: "1", stateHashes: [])
+            return NodeStatus(
+                facts, id: id, diskFreeByteCount: nil, isDiskLow: false, certificateNotAfter: 0, version: "1",
+                stateHashes: [])
         }
-        let view = ClusterView(own: status(NodeID(1), .leader, applied: 5_000), others: [status(NodeID(2), .follower, applied: applied)])
+        let view = ClusterView(
+            own: status(NodeID(1), .leader, applied: 5_000), others: [status(NodeID(2), .follower, applied: applied)])
         let rows = [row(1, "leader", leader: 1), row(2, "follower", leader: 1)]
         #expect(NodeContext.health(view, [NodeID(1), NodeID(2)], rows) == expected)
     }
@@ -69,12 +77,15 @@ struct StatusTests {
         #expect(text(rows, .healthy, toleratedLosses: 1).hasSuffix(end))
     }
 
-    @Test("the status says whether an upgrade is held", arguments: [(false, "an upgrade is under way."), (true, "an upgrade is held.")])
+    @Test(
+        "the status says whether an upgrade is held",
+        arguments: [(false, "an upgrade is under way."), (true, "an upgrade is held.")])
     func upgrade(isHeld: Bool, expected: String) {
         var node = row(1, "leader", leader: 1)
         node.levelMax = 1
         var status = ClusterStatus(
-            clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0, upgradeHeld: isHeld)
+            clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [node], health: .healthy, level: 0,
+            upgradeHeld: isHeld)
         #expect(ClusterTable.text(status).plain.contains(expected))
         status.level = 1
         status.migrating = true
@@ -84,7 +95,8 @@ struct StatusTests {
     @Test("the status avoids Raft terminology")
     func roles() {
         let roles: [(String, UInt64?)] = [
-            ("preCandidate", nil), ("candidate", nil), ("follower", nil), ("learner", 1), ("recovering", 1), ("unreachable", nil),
+            ("preCandidate", nil), ("candidate", nil), ("follower", nil), ("learner", 1), ("recovering", 1),
+            ("unreachable", nil),
         ]
         let shown = text(roles.enumerated().map { row(UInt64($0), $1.0, leader: $1.1) }, .degraded, toleratedLosses: 0)
         #expect(["andidate", "learner", "recovering", "unreachable"].allSatisfy { !shown.contains($0) }, "\(shown)")
@@ -96,22 +108,28 @@ struct StatusTests {
         func text(held: Bool, migrating: Bool = false, level: UInt16? = 0) -> String {
             UpgradeReport(
                 ClusterStatus(
-                    clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [row(1, "leader", leader: 1)], health: .healthy,
+                    clusterID: "c", region: "r", node: 1, leader: 1, term: 1, nodes: [row(1, "leader", leader: 1)],
+                    health: .healthy,
                     level: level, upgradeHeld: held, migrating: migrating)
             ).text
         }
         #expect(text(held: false).hasSuffix("There is nothing to do.\n"))
         let end = "The nodes are still migrating their data, and serve meanwhile. There is nothing to do.\n"
         #expect(text(held: false, migrating: true).hasSuffix(end))
-        #expect(text(held: true, migrating: true).contains("still migrating") && text(held: true, migrating: true).contains("is held"))
+        #expect(
+            text(held: true, migrating: true).contains("still migrating")
+                && text(held: true, migrating: true).contains("is held"))
         #expect(text(held: false, level: nil).contains("the old release"))
-        #expect(text(held: true).hasSuffix("The next upgrade is held. To end the hold, run this command with --activate.\n"))
+        #expect(
+            text(held: true).hasSuffix("The next upgrade is held. To end the hold, run this command with --activate.\n")
+        )
     }
 
     @Test(
         "the printed start command uses the addresses given for the new node",
         arguments: [
-            ("127.0.0.1:1", "--listen 127.0.0.1:1"), ("[2001:db8::1]:1", "--listen [2001:db8::1]:1"), ("localhost:1", "--listen localhost:1"),
+            ("127.0.0.1:1", "--listen 127.0.0.1:1"), ("[2001:db8::1]:1", "--listen [2001:db8::1]:1"),
+            ("localhost:1", "--listen localhost:1"),
             ("node-1.example:1", "--listen 0.0.0.0:1 --api-advertise node-1.example:1"),
         ])
     func startCommand(address: String, flags: String) throws {

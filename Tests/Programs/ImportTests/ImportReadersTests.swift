@@ -15,7 +15,8 @@ private func summarize(_ items: [ImportItem]) -> [String: String] {
     Dictionary(
         uniqueKeysWithValues: items.map { item in
             switch item.secret {
-            case .success(let secret): (item.name, secret.versions[0].value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
+            case .success(let secret):
+                (item.name, secret.versions[0].value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
             case .failure(let error): (item.name, "!" + error.reason)
             }
         })
@@ -30,8 +31,10 @@ struct ImportReadersTests {
     @Test(
         "common variable syntax is parsed",
         arguments: [
-            ("A=b c", "b c"), ("export A=b", "b"), ("  A = b  \t", "b"), ("A=b # c", "b"), ("A=b#c", "b#c"), ("A= # c", ""), ("A=", ""), ("A", nil),
-            ("A='b # \\n$c${d}'  # e", "b # \\n$c${d}"), (#"A="b\n\"$\d""#, "b\n\"$\\d"), ("A='b\r\nc'\r\n", "b\nc"), ("A=p$a=ss==", "p$a=ss=="),
+            ("A=b c", "b c"), ("export A=b", "b"), ("  A = b  \t", "b"), ("A=b # c", "b"), ("A=b#c", "b#c"),
+            ("A= # c", ""), ("A=", ""), ("A", nil),
+            ("A='b # \\n$c${d}'  # e", "b # \\n$c${d}"), (#"A="b\n\"$\d""#, "b\n\"$\\d"), ("A='b\r\nc'\r\n", "b\nc"),
+            ("A=p$a=ss==", "p$a=ss=="),
             ("# A=c\n\n\t# d\nA=b\n", "b"), ("A=b\nA='b'", "b"), ("A=ü", "ü"),
         ])
     func variable(text: String, value: String?) { #expect(variables(text)["A"] == value) }
@@ -41,7 +44,8 @@ struct ImportReadersTests {
         arguments: [
             ("A=b\nA=c", "A", "more than once"), ("A=\"b", "A", "nothing closes"), ("A='b' c", "A", "more text"),
             ("A=${HOME}/x", "A", "single quotes"),
-            ("A=\"$(x)\"", "A", "single quotes"), ("A=“b”", "A", "typographic"), ("\n\nhunter2 x", "line 3", "NAME=VALUE"),
+            ("A=\"$(x)\"", "A", "single quotes"), ("A=“b”", "A", "typographic"),
+            ("\n\nhunter2 x", "line 3", "NAME=VALUE"),
             ("set A=b", "line 1", "NAME=VALUE"),
         ])
     func refusal(text: String, name: String, reason: String) throws {
@@ -59,17 +63,20 @@ struct ImportReadersTests {
 
     @Test("a JSON string member is imported as text, other members as JSON")
     func members() throws {
-        let text = #"{"a/b": "c\n", "d": {"user": "\"x", "ports": [1, 2.50], "on": true, "no": null}, "n": null, "i": 5}"#
+        let text =
+            #"{"a/b": "c\n", "d": {"user": "\"x", "ports": [1, 2.50], "on": true, "no": null}, "n": null, "i": 5}"#
         #expect(
             summarize(try JSONSecrets.read(secret(text), prefix: "p/")) == [
-                "p/a/b": "c\n", "p/d": #"{"user":"\"x","ports":[1,2.50],"on":true,"no":null}"#, "p/n": "!is null, and no value", "p/i": "5",
+                "p/a/b": "c\n", "p/d": #"{"user":"\"x","ports":[1,2.50],"on":true,"no":null}"#,
+                "p/n": "!is null, and no value", "p/i": "5",
             ])
     }
 
     @Test(
         "input that is not a valid JSON object is refused with the line number",
         arguments: [
-            ("{\"a\": \"b\",\n\"a\": \"c\"}", "line 2: a name occurs twice"), ("{\"a\": \"b\",\n\n}", "line 1: a comma"), ("[1]", "one JSON object"),
+            ("{\"a\": \"b\",\n\"a\": \"c\"}", "line 2: a name occurs twice"),
+            ("{\"a\": \"b\",\n\n}", "line 1: a comma"), ("[1]", "one JSON object"),
             ("", "line 1"),
         ])
     func notJSON(text: String, reason: String) {

@@ -5,7 +5,9 @@ import Testing
 @testable import Import
 
 /// Builds a history with one version per letter.
-private func history(_ letters: String, from first: Int = 1, labels: [Int: [String]] = [:]) -> [ImportedParameterVersion] {
+private func history(_ letters: String, from first: Int = 1, labels: [Int: [String]] = [:])
+    -> [ImportedParameterVersion]
+{
     zip(first..., letters).map { number, letter in
         let value = FetchedSecretValue(isText: true, bytes: SecretBytes(utf8: String(letter)))
         return ImportedParameterVersion(number: number, type: "String", value: value, labels: labels[number] ?? [])
@@ -15,13 +17,16 @@ private func history(_ letters: String, from first: Int = 1, labels: [Int: [Stri
 extension ParameterPlan {
     /// The planned writes as version number and value, such as "3c 4d".
     fileprivate var written: String {
-        writes.map { "\($0.number)" + $0.value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }.joined(separator: " ")
+        writes.map { "\($0.number)" + $0.value.bytes.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }.joined(
+            separator: " ")
     }
 }
 
 @Suite("The plan for importing a parameter")
 struct ParameterPlanTests {
-    @Test("the import continues where the cluster's history ends", arguments: [("", "1a 2b 3a"), ("a", "2b 3a"), ("aba", "")])
+    @Test(
+        "the import continues where the cluster's history ends",
+        arguments: [("", "1a 2b 3a"), ("a", "2b 3a"), ("aba", "")])
     func continues(known: String, written: String) {
         let plan = ParameterPlan(source: history("aba", labels: [3: ["live"]]), known: history(known))
         #expect(plan.written == written && plan.labels == [3: ["live"]] && plan.conflicts.isEmpty)
@@ -46,14 +51,17 @@ struct ParameterPlanTests {
     func diverged() {
         let source = history("abc", labels: [1: ["first"], 2: ["second"]])
         let plan = ParameterPlan(source: source, known: history("bx"))
-        #expect(plan.written == "3a 4c" && plan.labels == [3: ["first"], 1: ["second"]] && plan.conflicts == ["newest version", "label first"])
+        #expect(
+            plan.written == "3a 4c" && plan.labels == [3: ["first"], 1: ["second"]]
+                && plan.conflicts == ["newest version", "label first"])
         #expect(ParameterPlan(source: source, known: history("bxac", labels: [3: ["first"], 1: ["second"]])).isEmpty)
         #expect(ParameterPlan(source: source, known: history("bc")).written == "3a 4c")
     }
 
     @Test("a label on another value is a conflict")
     func movedLabel() {
-        let plan = ParameterPlan(source: history("ab", labels: [2: ["live"]]), known: history("ab", labels: [1: ["live"]]))
+        let plan = ParameterPlan(
+            source: history("ab", labels: [2: ["live"]]), known: history("ab", labels: [1: ["live"]]))
         #expect(plan.writes.isEmpty && plan.labels == [2: ["live"]] && plan.conflicts == ["label live"])
     }
 }

@@ -5,15 +5,21 @@ import Testing
 @testable import Launcher
 
 struct SecretSelectionTests {
-    private func refusal(_ make: () throws -> SecretSelection) -> String { #expect(throws: CommandFailure.self) { try make() }?.description ?? "" }
+    private func refusal(_ make: () throws -> SecretSelection) -> String {
+        #expect(throws: CommandFailure.self) { try make() }?.description ?? ""
+    }
 
     @Test(arguments: ["\n", "\r\n"])
     func aFileMayUseCommentsQuotesAndExport(lineEnd: String) throws {
-        let lines = ["# the database", "", "A=db#password # a comment", "export B = 'db#two words'", #"  C="db:user:AWSPREVIOUS:" #"#, "d=key"]
+        let lines = [
+            "# the database", "", "A=db#password # a comment", "export B = 'db#two words'",
+            #"  C="db:user:AWSPREVIOUS:" #"#, "d=key",
+        ]
         let expected = [
             VariableAssignment(variable: "A", reference: ValueReference(id: "db", member: "password")),
             VariableAssignment(variable: "B", reference: ValueReference(id: "db", member: "two words")),
-            VariableAssignment(variable: "C", reference: ValueReference(id: "db", member: "user", stage: "AWSPREVIOUS")),
+            VariableAssignment(
+                variable: "C", reference: ValueReference(id: "db", member: "user", stage: "AWSPREVIOUS")),
             VariableAssignment(variable: "d", reference: ValueReference(id: "key")),
         ]
         let named = try SecretSelection(files: [("app.env", lines.joined(separator: lineEnd))]).named
@@ -22,8 +28,10 @@ struct SecretSelectionTests {
     }
 
     @Test(arguments: [
-        ("hunter2", "has no '='"), ("1A=hunter2", "variable's name"), ("hunter2!=x", "variable's name"), ("=hunter2", "variable's name"),
-        ("A='hunter2", "unclosed quote"), ("A=hunter2 more", "more than one word"), ("A='hunter2'#x", "more than one word"),
+        ("hunter2", "has no '='"), ("1A=hunter2", "variable's name"), ("hunter2!=x", "variable's name"),
+        ("=hunter2", "variable's name"),
+        ("A='hunter2", "unclosed quote"), ("A=hunter2 more", "more than one word"),
+        ("A='hunter2'#x", "more than one word"),
         ("A=", "name or ARN"), ("A=hunter2#", "no member"), ("A=hunter2::::", "too many colons"),
     ])
     func aBadLineIsReportedWithoutItsContent(line: String, cause: String) {
@@ -32,7 +40,8 @@ struct SecretSelectionTests {
     }
 
     @Test func laterFilesOverrideEarlierOnesAndFlagsOverrideFiles() throws {
-        let selection = try SecretSelection(env: ["C=flag"], files: [("1", "A=first\nB=first\nC=first"), ("2", "B=second\nC=second")])
+        let selection = try SecretSelection(
+            env: ["C=flag"], files: [("1", "A=first\nB=first\nC=first"), ("2", "B=second\nC=second")])
         #expect(selection.references.map(\.source.id) == ["first", "second", "flag"])
     }
 
@@ -43,7 +52,8 @@ struct SecretSelectionTests {
 
     @Test func invalidSelectionsAreRefused() {
         #expect(refusal { try SecretSelection(env: ["A=one", "A=two"]) }.contains("sets A twice"))
-        #expect(refusal { try SecretSelection(files: [("app.env", "A=one\nA=two")]) }.contains("'app.env' sets A twice"))
+        #expect(
+            refusal { try SecretSelection(files: [("app.env", "A=one\nA=two")]) }.contains("'app.env' sets A twice"))
         #expect(refusal { try SecretSelection(files: [("app.env", "# nothing")]) }.contains("no secret is named"))
         #expect(refusal { try SecretSelection(secrets: ["db#password"]) }.contains("names one member"))
         #expect(refusal { try SecretSelection(prefixes: ["prod"]) }.contains("end it with '/'"))

@@ -8,14 +8,18 @@ struct SecretVariablesTests {
     private let value = SecretBytes(utf8: "hunter2")
 
     @Test(arguments: [
-        ("password", "PASSWORD"), ("db-url", "DB_URL"), ("db/read.only", "DB_READ_ONLY"), ("2fa", "_2FA"), ("a=b\0", "A_B_"), ("straße", "STRA_E"),
+        ("password", "PASSWORD"), ("db-url", "DB_URL"), ("db/read.only", "DB_READ_ONLY"), ("2fa", "_2FA"),
+        ("a=b\0", "A_B_"), ("straße", "STRA_E"),
         ("BASH_FUNC_ls%%", "BASH_FUNC_LS__"),
     ])
     func namesBecomeValidShellVariables(name: String, variable: String) {
         #expect(VariableName.derived(from: name) == variable && VariableName.isValid(variable))
     }
 
-    @Test(arguments: ["LD_PRELOAD", "ld.preload", "node-options", "https_proxy", "path", "AWS_ENDPOINT_URL_S3", "_java_options", "taken"])
+    @Test(arguments: [
+        "LD_PRELOAD", "ld.preload", "node-options", "https_proxy", "path", "AWS_ENDPOINT_URL_S3", "_java_options",
+        "taken",
+    ])
     func bulkExportSkipsProtectedAndInheritedVariables(name: String) throws {
         var variables = SecretVariables(inherited: ["TAKEN"])
         try variables.offer(value, as: name, from: "a member")
@@ -35,7 +39,9 @@ struct SecretVariablesTests {
     @Test func twoMembersMappingToOneVariableAreRefused() throws {
         var variables = SecretVariables(inherited: [])
         try variables.offer(value, as: "db-url", from: "the first")
-        let failure = #expect(throws: ClientFailure.self) { try variables.offer(value, as: "db_url", from: "the second") }
+        let failure = #expect(throws: ClientFailure.self) {
+            try variables.offer(value, as: "db_url", from: "the second")
+        }
         #expect(failure?.description.hasPrefix("the first and the second both map to DB_URL") == true)
         #expect(throws: ClientFailure.self) { try variables.offer(value, as: "", from: "the third") }
     }
@@ -43,8 +49,12 @@ struct SecretVariablesTests {
     @Test func changedAddedAndRemovedVariablesAreDetected() throws {
         var old = SecretVariables(inherited: [])
         var new = SecretVariables(inherited: [])
-        for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] { try old.set(name, to: SecretBytes(utf8: text), from: "") }
-        for (name, text) in ["SAME": "1", "CHANGED": "2", "NEW": ""] { try new.set(name, to: SecretBytes(utf8: text), from: "") }
+        for (name, text) in ["SAME": "1", "CHANGED": "1", "GONE": ""] {
+            try old.set(name, to: SecretBytes(utf8: text), from: "")
+        }
+        for (name, text) in ["SAME": "1", "CHANGED": "2", "NEW": ""] {
+            try new.set(name, to: SecretBytes(utf8: text), from: "")
+        }
         #expect(old.names(differingIn: new) == ["CHANGED", "GONE", "NEW"])
     }
 }

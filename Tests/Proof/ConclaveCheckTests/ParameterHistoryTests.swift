@@ -12,9 +12,13 @@ struct ParameterHistoryTests {
     }
 
     @Test("each write takes the next version", arguments: [(1, 1), (2, 0), (3, 1)])
-    func nextVersion(version: Int, exitCode: Int) throws { #expect(try history { $0.write("put", 8, version: version) } == exitCode) }
+    func nextVersion(version: Int, exitCode: Int) throws {
+        #expect(try history { $0.write("put", 8, version: version) } == exitCode)
+    }
 
-    @Test("a write of unknown outcome explains a version gap, unless its value is absent at the end", arguments: [("[]", 0), ("[8]", 1)])
+    @Test(
+        "a write of unknown outcome explains a version gap, unless its value is absent at the end",
+        arguments: [("[]", 0), ("[8]", 1)])
     func gap(absent: String, exitCode: Int) throws {
         let found = try history { lines in
             lines.add("parameter", "p", "put", #"{"value":8}"#, "unknown")
@@ -24,7 +28,9 @@ struct ParameterHistoryTests {
         #expect(found == exitCode)
     }
 
-    @Test("a refused create uses no version, and a read returns the newest", arguments: [(7, 1, 0), (7, 2, 1), (8, 2, 1), (0, 0, 1)])
+    @Test(
+        "a refused create uses no version, and a read returns the newest",
+        arguments: [(7, 1, 0), (7, 2, 1), (8, 2, 1), (0, 0, 1)])
     func refusal(value: Int, version: Int, exitCode: Int) throws {
         let found = try history { lines in
             lines.add("parameter", "p", "create", #"{"value":8}"#, "ok", #"{"done":false}"#)

@@ -20,7 +20,10 @@ extension FuzzTarget {
 
     private static var rows: [UInt8] {
         var frame: [UInt8] = []
-        let identity = StateStore.identity(clusterID: keyring.clusterID, scope: scope) + [("format", "\(FeatureLevel.newest.format)")]
+        let identity =
+            StateStore.identity(clusterID: keyring.clusterID, scope: scope) + [
+                ("format", "\(FeatureLevel.newest.format)")
+            ]
         for (key, value) in identity.sorted(by: { $0.0 < $1.0 }) {
             SnapshotRow.append(table: 1, key: key.utf8.span.bytes, value: value.utf8.span.bytes, to: &frame)
         }
@@ -32,20 +35,26 @@ extension FuzzTarget {
         let writer = try SnapshotWriter(
             to: SnapshotStream { image += $0 }, keyring: keyring, scope: scope, position: position, level: .newest,
             tables: ["secrets", TableDescription.meta.name], attachment: [], isCancelled: { false })
-        try SnapshotRow.forEach(in: rows.span.bytes) { table, key, value in try writer.add(table: table % 2, key: key, value: value) }
+        try SnapshotRow.forEach(in: rows.span.bytes) { table, key, value in
+            try writer.add(table: table % 2, key: key, value: value)
+        }
         _ = try writer.finish()
         return image
     }
 
     private static func isSnapshot(_ bytes: [UInt8]) -> Bool {
         let path = NSTemporaryDirectory() + "/fuzz-snapshot-\(getpid())"
-        guard (try? Data(bytes).write(to: URL(filePath: path))) != nil else { preconditionFailure("cannot write the temporary snapshot file") }
+        guard (try? Data(bytes).write(to: URL(filePath: path))) != nil else {
+            preconditionFailure("cannot write the temporary snapshot file")
+        }
         defer { unlink(path) }
-        return (try? Backup.keyrings(path: path)) != nil || (try? SnapshotReader(path: path, keyring: keyring).readRows { _, _, _ in }) != nil
+        return (try? Backup.keyrings(path: path)) != nil
+            || (try? SnapshotReader(path: path, keyring: keyring).readRows { _, _, _ in }) != nil
     }
 
     static let snapshots = FuzzTarget(
-        "snapshots", seeds: [rows, (try? image(of: rows)) ?? [], Array("conclave-backup-1\n\0\0\0\u{13}conclave-keyring-1\n".utf8)]
+        "snapshots",
+        seeds: [rows, (try? image(of: rows)) ?? [], Array("conclave-backup-1\n\0\0\0\u{13}conclave-keyring-1\n".utf8)]
     ) { input in
         _ = (try? SnapshotFormat.decodeTables(input.span.bytes), try? SnapshotTrailer(decoding: input.span.bytes))
         _ = try? SealedKeyring(input, from: "input")
@@ -58,7 +67,9 @@ extension FuzzTarget {
         var fields = AuditFields(.write, "PutSecretValue", of: "secretsmanager", ["a": "b"])
         var bytes = [UInt8]()
         fields.add(.resource, "arn:aws:secretsmanager:us-east-1:111122223333:secret:a-AbCdEf")
-        for field in [AuditField.secret, .sessionStart, .role, .issuedKey, .versionWritten, .label, .denied] { fields.add(field, "1") }
+        for field in [AuditField.secret, .sessionStart, .role, .issuedKey, .versionWritten, .label, .denied] {
+            fields.add(field, "1")
+        }
         AuditRecord(fields.with(.ok), at: 1, request: AuditID(high: 1, low: 2)).write(to: &bytes)
         return Array(bytes.dropFirst(4))
     }
@@ -66,21 +77,26 @@ extension FuzzTarget {
     private static func trailFile(of records: [[UInt8]]) -> [UInt8] {
         var bytes = FileContent.header(after: .empty)
         var head = ChainHead.empty
-        for record in records { head = record.withUnsafeBytes { AuditTrail.RecordFrame.write($0, after: head, chainKey, to: &bytes) } }
+        for record in records {
+            head = record.withUnsafeBytes { AuditTrail.RecordFrame.write($0, after: head, chainKey, to: &bytes) }
+        }
         return bytes
     }
 
     /// Parses the file in the ways that a restart, compression and an export do.
     private static func isTrailFile(_ bytes: [UInt8]) -> Bool {
-        let end = FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: 1, chainKey).head
+        let end = FileContent(file: TrailFile(first: 1, last: .max), bytes: bytes).recoverHead(anchored: 1, chainKey)
+            .head
         let content = FileContent(file: TrailFile(first: 1, last: end.count), bytes: bytes)
         precondition(FileSummary(of: content, streamByteCount: 0, at: 0, chainKey).describes(content, chainKey))
         return content.withReadableFrames(chainKey) { frames, _ in
             let good = frames.filter { $0.isAuthentic(chainKey) }
-            precondition(good.last?.head.count ?? 0 == end.count, "a search must find the record from which the chain continues")
+            precondition(
+                good.last?.head.count ?? 0 == end.count, "a search must find the record from which the chain continues")
             for frame in good {
                 let fields = AuditFields(bytes: Array(frame.record.dropFirst(AuditRecord.headerByteCount)))
-                let entry = AuditEntry(node: 1, head: frame.head, record: AuditRecord(fields, at: frame.time, request: frame.request))
+                let entry = AuditEntry(
+                    node: 1, head: frame.head, record: AuditRecord(fields, at: frame.time, request: frame.request))
                 let event = CloudTrailEvent(entry, region: "us-east-1")
                 _ = (event.json, event.bridgeEvents)
             }
@@ -90,12 +106,14 @@ extension FuzzTarget {
 
     private static var trailFiles: [[UInt8]] {
         let plain = trailFile(of: [record, record, record])
-        return [record, plain] + [Packing.zlib, .zstd].compactMap { packing in plain.withUnsafeBytes { packing.pack($0) } }
+        return [record, plain]
+            + [Packing.zlib, .zstd].compactMap { packing in plain.withUnsafeBytes { packing.pack($0) } }
     }
 
     static let auditFiles = FuzzTarget("audit-files", seeds: trailFiles) { input in
         _ = FileSummary(decoding: input, for: TrailFile(first: 1, last: 1), chainKey)
-        let files = [input, trailFile(of: [input])] + [Packing.zlib, .zstd].map { $0.unpack(input, byteCountMax: 8_192) }
+        let files =
+            [input, trailFile(of: [input])] + [Packing.zlib, .zstd].map { $0.unpack(input, byteCountMax: 8_192) }
         return files.map(isTrailFile).contains(true)
     }
 }

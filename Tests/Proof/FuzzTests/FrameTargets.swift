@@ -27,22 +27,32 @@ extension FuzzTarget {
     }
 
     private static let frames: [PeerLinks.Frame] = [
-        .hello(Hello(versions: 1...2, cluster: "prod-7", node: NodeID(3), role: .control, buildVersion: "1.0")), .ping(1),
+        .hello(Hello(versions: 1...2, cluster: "prod-7", node: NodeID(3), role: .control, buildVersion: "1.0")),
+        .ping(1),
         .request(id: 1, kind: 2, body: ByteBuffer(string: "question")),
-        .raft(Term(7), .vote(VoteRequest(campaign: Term(8), last: EntryID(term: Term(7), index: LogIndex(41)), isTransfer: true, generation: 3))),
+        .raft(
+            Term(7),
+            .vote(
+                VoteRequest(
+                    campaign: Term(8), last: EntryID(term: Term(7), index: LogIndex(41)), isTransfer: true,
+                    generation: 3))),
     ]
 
-    static let peerFrames = FuzzTarget("peer-frames", seeds: frames.map { Array(encode($0).readableBytesView) }) { input in
+    static let peerFrames = FuzzTarget("peer-frames", seeds: frames.map { Array(encode($0).readableBytesView) }) {
+        input in
         var splitter = FrameSplitter(frameBytesMax: WireFormat.frameBytesMax)
         splitter.append(ByteBuffer(bytes: input))
         // Also decode the body without its length prefix, which the fuzzer would otherwise have to keep correct.
-        let bodies = [try? splitter.next(), ByteBuffer(bytes: input.dropFirst(WireFormat.lengthBytes))].compactMap { $0 }
+        let bodies = [try? splitter.next(), ByteBuffer(bytes: input.dropFirst(WireFormat.lengthBytes))].compactMap {
+            $0
+        }
         let frames = bodies.compactMap { try? PeerLinks.Frame(decoding: $0, version: WireFormat.versions.upperBound) }
         for frame in frames {
             var again = encode(frame)
             again.moveReaderIndex(forwardBy: WireFormat.lengthBytes)
             precondition(
-                (try? PeerLinks.Frame(decoding: again, version: WireFormat.versions.upperBound)) == frame, "a frame must round-trip")
+                (try? PeerLinks.Frame(decoding: again, version: WireFormat.versions.upperBound)) == frame,
+                "a frame must round-trip")
         }
         // Also decode the input as a mutation, which is what the log entries in frames carry.
         _ = try? Mutation(decoding: input.span.bytes, schema: schema)
@@ -55,12 +65,21 @@ extension FuzzTarget {
         let id = VersionID(String(repeating: "1", count: 32))
         let label = StagingLabel("AWSCURRENT")
         let version = SecretCopy<SecretBytes>.Version(
-            id: id, kind: .binary, createdAt: Timestamp(millisecondsSince1970: 1), labels: [label], value: .random(count: 4))
-        let content = SecretCopy<SecretBytes>.Content(request: 1, claim: .replace, description: "a", tags: [], policy: "{}", versions: [version])
-        let copies = [SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))]
-        let greeting = GreetingResponse(dialsCaller: true, endpoints: [], members: RegionMembers(active: [NodeID(1)]), level: .newest)
-        return [copies.encode(), AccountsRequest.list(account, after: [1, 2]).encode()].map { $0.withUnsafeBytes { Array($0) } }
-            + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map { Array($0.readableBytesView) }
+            id: id, kind: .binary, createdAt: Timestamp(millisecondsSince1970: 1), labels: [label],
+            value: .random(count: 4))
+        let content = SecretCopy<SecretBytes>.Content(
+            request: 1, claim: .replace, description: "a", tags: [], policy: "{}", versions: [version])
+        let copies = [
+            SecretCopy(account: account, secret: SecretReference(name: name, suffix: suffix), change: .stored(content))
+        ]
+        let greeting = GreetingResponse(
+            dialsCaller: true, endpoints: [], members: RegionMembers(active: [NodeID(1)]), level: .newest)
+        return [copies.encode(), AccountsRequest.list(account, after: [1, 2]).encode()].map {
+            $0.withUnsafeBytes { Array($0) }
+        }
+            + [greeting.body, RegionFrame(kind: .greet, body: greeting.body).encode()].map {
+                Array($0.readableBytesView)
+            }
     }
 
     static let regionFrames = FuzzTarget("region-frames", seeds: regionMessages) { input in
@@ -68,9 +87,12 @@ extension FuzzTarget {
         let body = ByteBuffer(bytes: input)
         let bytes = input.span.bytes
         let decoded: [Any?] = [
-            try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body), try? GreetingRequest(decoding: body),
-            try? SessionStart(decoding: body), try? Replicas.Delivery(decoding: body), try? [DeliveryResult](decoding: body),
-            try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input), try? AccountsRequest(decoding: bytes),
+            try? assembler.append(ByteBuffer(bytes: input)), try? GreetingResponse(decoding: body),
+            try? GreetingRequest(decoding: body),
+            try? SessionStart(decoding: body), try? Replicas.Delivery(decoding: body),
+            try? [DeliveryResult](decoding: body),
+            try? RegionRefusal(decoding: body), try? PairingRequest(decoding: input),
+            try? AccountsRequest(decoding: bytes),
             try? CopyDigest.decode(bytes), try? [SecretCopy<SecretBytes>](decoding: bytes),
         ]
         return decoded.contains { $0 != nil }

@@ -5,7 +5,8 @@ import Testing
 /// bug.
 struct FuzzTarget: Sendable, CustomTestStringConvertible {
     static let all: [FuzzTarget] = [
-        http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots, auditFiles,
+        http, json, query, sigv4, policies, jwt, keySets, schedules, environment, peerFrames, regionFrames, snapshots,
+        auditFiles,
     ]
 
     let name: String
@@ -14,12 +15,15 @@ struct FuzzTarget: Sendable, CustomTestStringConvertible {
     /// Returns whether the parser accepted the input.
     let run: @Sendable ([UInt8]) -> Bool
 
-    init(_ name: String, seeds: [[UInt8]], _ run: @escaping @Sendable ([UInt8]) -> Bool) { 
-    self.name = name
-    self.seeds = seeds
-    self.run = run }
+    init(_ name: String, seeds: [[UInt8]], _ run: @escaping @Sendable ([UInt8]) -> Bool) {
+        self.name = name
+        self.seeds = seeds
+        self.run = run
+    }
 
-    init(_ name: String, texts: [String], _ run: @escaping @Sendable ([UInt8]) -> Bool) { self.init(name, seeds: texts.map { Array($0.utf8) }, run) }
+    init(_ name: String, texts: [String], _ run: @escaping @Sendable ([UInt8]) -> Bool) {
+        self.init(name, seeds: texts.map { Array($0.utf8) }, run)
+    }
 
     var testDescription: String { name }
 }
@@ -34,7 +38,9 @@ struct FuzzTests {
     func seeds(target: FuzzTarget) {
         for (number, seed) in target.seeds.enumerated() {
             #expect(target.run(seed), "seed \(number)")
-            for count in stride(from: 0, to: seed.count, by: seed.count / 16 + 1) { _ = target.run(Array(seed.prefix(count))) }
+            for count in stride(from: 0, to: seed.count, by: seed.count / 16 + 1) {
+                _ = target.run(Array(seed.prefix(count)))
+            }
         }
     }
 }
@@ -42,7 +48,8 @@ struct FuzzTests {
 #if CONCLAVE_FUZZING
     @_silgen_name("LLVMFuzzerRunDriver")
     private func runDriver(
-        _ count: UnsafeMutablePointer<CInt>, _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?>,
+        _ count: UnsafeMutablePointer<CInt>,
+        _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?>,
         _ test: @convention(c) (UnsafePointer<UInt8>?, Int) -> CInt
     ) -> CInt
 
@@ -57,15 +64,22 @@ struct FuzzTests {
             for target in chosen.map({ [$0] }) ?? FuzzTarget.all {
                 let corpus = URL(filePath: "\(folder)/\(target.name)")
                 try FileManager.default.createDirectory(at: corpus, withIntermediateDirectories: true)
-                for (number, seed) in target.seeds.enumerated() { try Data(seed).write(to: corpus.appending(path: "seed-\(number)")) }
+                for (number, seed) in target.seeds.enumerated() {
+                    try Data(seed).write(to: corpus.appending(path: "seed-\(number)"))
+                }
             }
             guard let chosen else { return }
-            let words = ["fuzz", "\(folder)/\(chosen.name)"] + (environment["CONCLAVE_FUZZ_OPTIONS"] ?? "").split(separator: " ").map(String.init)
+            let words =
+                ["fuzz", "\(folder)/\(chosen.name)"]
+                + (environment["CONCLAVE_FUZZ_OPTIONS"] ?? "").split(separator: " ").map(String.init)
             var count = CInt(words.count)
             var arguments = words.map { strdup($0) } + [nil]
             arguments.withUnsafeMutableBufferPointer { arguments in
                 var start = arguments.baseAddress
-                #expect(runDriver(&count, &start, { bytes, count in testOne(Array(UnsafeBufferPointer(start: bytes, count: count))) }) == 0)
+                #expect(
+                    runDriver(
+                        &count, &start,
+                        { bytes, count in testOne(Array(UnsafeBufferPointer(start: bytes, count: count))) }) == 0)
             }
         }
     }

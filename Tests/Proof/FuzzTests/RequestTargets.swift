@@ -20,7 +20,9 @@ extension FuzzTarget {
     ]
 
     /// Feeds the input to the parser `step` bytes at a time.
-    private static func parse(_ input: [UInt8], step: Int) -> (progress: HTTPRequestParser.Progress, layout: RequestLayout, bytes: [UInt8]) {
+    private static func parse(_ input: [UInt8], step: Int) -> (
+        progress: HTTPRequestParser.Progress, layout: RequestLayout, bytes: [UInt8]
+    ) {
         var parser = HTTPRequestParser()
         var bytes = input
         var count = 0
@@ -46,15 +48,23 @@ extension FuzzTarget {
     }
 
     static let json = FuzzTarget(
-        "json", texts: [#"{"SecretString":"a\n\ud83d\udd11é","a":[1,-0.5e+3,true,false,null,{}],"b":{"c":"\u0000\/"}}"#, "[[[[0]]]]"]
+        "json",
+        texts: [
+            #"{"SecretString":"a\n\ud83d\udd11é","a":[1,-0.5e+3,true,false,null,{}],"b":{"c":"\u0000\/"}}"#,
+            "[[[[0]]]]",
+        ]
     ) { input in
         _ = try? JSONReader.readSecret(input.span.bytes)
-        let request = try? ServiceProtocol.json(targetPrefix: "").read(input.span.bytes, secretMembers: Shapes.secretMembers)
+        let request = try? ServiceProtocol.json(targetPrefix: "").read(
+            input.span.bytes, secretMembers: Shapes.secretMembers)
         return request != nil || (try? JSONReader.read(input.span.bytes)) != nil
     }
 
     static let query = FuzzTarget(
-        "query", texts: ["Action=TagUser&Version=2010-05-08&Tags.member.1.Key=a%20b&Tags.member.1.Value=%C3%A9+x&Tags.member.2.Key=c&TagKeys="]
+        "query",
+        texts: [
+            "Action=TagUser&Version=2010-05-08&Tags.member.1.Key=a%20b&Tags.member.1.Value=%C3%A9+x&Tags.member.2.Key=c&TagKeys="
+        ]
     ) { input in
         _ = QueryForm.value(of: "Action", in: input.span.bytes)
         _ = QueryForm.pairs(in: input.span.bytes)
@@ -65,17 +75,23 @@ extension FuzzTarget {
     private static let accessKey = AccessKey(
         secret: SecretBytes(count: 40) { $0.copyBytes(from: repeatElement(UInt8(ascii: "s"), count: 40)) },
         of: Principal(rootOf: "111122223333", accessKeyID: "AKIAFUZZFUZZFUZZFUZZ"), generation: 1)
-    private static let verifier = RequestVerifier(region: "us-east-1", service: "sts", acceptsPresigned: true) { id, _ in
+    private static let verifier = RequestVerifier(region: "us-east-1", service: "sts", acceptsPresigned: true) {
+        id, _ in
         id == accessKey.id ? accessKey : nil
     }
 
     private static var signedRequests: [String] {
-        let signer = RequestSigner(accessKeyID: accessKey.id, secret: accessKey.secret, region: "us-east-1", service: "sts")
-        let headers = [(name: "host", value: "a"), (name: "content-length", value: "2"), (name: "x-other", value: "b  c")]
-        let signed = signer.sign(path: "/a/b", query: "x=%20&a=1", headers: headers, body: "{}".utf8.span.bytes, now: signingTime)
+        let signer = RequestSigner(
+            accessKeyID: accessKey.id, secret: accessKey.secret, region: "us-east-1", service: "sts")
+        let headers = [
+            (name: "host", value: "a"), (name: "content-length", value: "2"), (name: "x-other", value: "b  c"),
+        ]
+        let signed = signer.sign(
+            path: "/a/b", query: "x=%20&a=1", headers: headers, body: "{}".utf8.span.bytes, now: signingTime)
         let time = signed[0].value
         return [
-            "POST /a/b?x=%20&a=1 HTTP/1.1\r\n" + (headers + signed).map { "\($0.name): \($0.value)\r\n" }.joined() + "\r\n{}",
+            "POST /a/b?x=%20&a=1 HTTP/1.1\r\n" + (headers + signed).map { "\($0.name): \($0.value)\r\n" }.joined()
+                + "\r\n{}",
             "GET /./a/../?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=\(accessKey.id)%2F\(time.prefix(8))%2Fus-east-1%2Fsts%2Faws4_request"
                 + "&X-Amz-Date=\(time)&X-Amz-Expires=60&X-Amz-SignedHeaders=host&X-Amz-Security-Token=a&X-Amz-Signature=00 HTTP/1.1\r\nHost: a\r\n\r\n",
         ]

@@ -8,7 +8,9 @@ import Testing
 private func key(_ profile: String, _ text: String) -> String? { key(profile, bytes: Array(text.utf8)) }
 
 private func key(_ profile: String, bytes: [UInt8]) -> String? {
-    guard let found = CredentialsFile.credentials(of: profile, in: SecretBytes(copying: bytes.span.bytes)) else { return nil }
+    guard let found = CredentialsFile.credentials(of: profile, in: SecretBytes(copying: bytes.span.bytes)) else {
+        return nil
+    }
     let secret = found.secret.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
     return [found.accessKeyID, secret, found.sessionToken].compactMap { $0 }.joined(separator: " ")
 }
@@ -37,7 +39,9 @@ struct CredentialsFileTests {
     @Test("UTF-16 files from Windows editors are read")
     func utf16() {
         var bytes: [UInt8] = [0xFF, 0xFE]
-        for unit in Self.plain.utf16 { bytes += [UInt8(truncatingIfNeeded: unit), UInt8(truncatingIfNeeded: unit >> 8)] }
+        for unit in Self.plain.utf16 {
+            bytes += [UInt8(truncatingIfNeeded: unit), UInt8(truncatingIfNeeded: unit >> 8)]
+        }
         #expect(key("app", bytes: bytes) == "AKIA2 d")
     }
 
@@ -48,6 +52,9 @@ struct CredentialsFileTests {
 
     @Test(
         "an incomplete key or another profile's key is not returned",
-        arguments: ["", "[x]", "aws_access_key_id=A\naws_secret_access_key=b", "[x]\naws_access_key_id=A\naws_secret_access_key=\n", plain])
+        arguments: [
+            "", "[x]", "aws_access_key_id=A\naws_secret_access_key=b",
+            "[x]\naws_access_key_id=A\naws_secret_access_key=\n", plain,
+        ])
     func nothing(text: String) { #expect(key("x", text) == nil) }
 }

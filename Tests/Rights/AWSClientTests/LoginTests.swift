@@ -20,7 +20,10 @@ struct LoginTests {
 
     @Test(
         "AWS endpoints are refused",
-        arguments: ["us-east-1.signin.aws.amazon.com", "STS.amazonaws.com.", "sts.cn-north-1.amazonaws.com.cn", "signin.eu-west-1.api.aws"])
+        arguments: [
+            "us-east-1.signin.aws.amazon.com", "STS.amazonaws.com.", "sts.cn-north-1.amazonaws.com.cn",
+            "signin.eu-west-1.api.aws",
+        ])
     func refusesAWS(host: String) throws {
         let endpoint = try APIEndpoint.parse("https://\(host)")
         #expect(throws: ClientFailure.self) { try SignInClient(endpoint, authoritiesFile: nil) }
@@ -28,7 +31,9 @@ struct LoginTests {
 
     @Test(
         "customer hosts on AWS and lookalike names are allowed",
-        arguments: ["c-1.elb.eu-west-1.amazonaws.com", "ec2-1-2-3-4.compute-1.amazonaws.com", "notamazon.com", "aws.example"])
+        arguments: [
+            "c-1.elb.eu-west-1.amazonaws.com", "ec2-1-2-3-4.compute-1.amazonaws.com", "notamazon.com", "aws.example",
+        ])
     func allowsCustomerHosts(host: String) { #expect(!AWSHost.isAWS(host)) }
 
     @Test("every SDK's expiry format is parsed", arguments: ["00:15:00Z", "00:15:00.123456789Z", "01:15:00+01:00"])

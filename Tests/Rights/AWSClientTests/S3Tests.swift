@@ -11,7 +11,10 @@ struct S3Tests {
     }
 
     private let key = ["s3-credentials-file": "key"]
-    private let pod = ["AWS_ROLE_ARN": "arn:aws:iam::123456789012:role/a", "AWS_WEB_IDENTITY_TOKEN_FILE": "token", "AWS_REGION": "eu-west-1"]
+    private let pod = [
+        "AWS_ROLE_ARN": "arn:aws:iam::123456789012:role/a", "AWS_WEB_IDENTITY_TOKEN_FILE": "token",
+        "AWS_REGION": "eu-west-1",
+    ]
 
     @Test func anAddressHasABucketAndAPrefix() throws {
         #expect(try S3Address.parse("s3://bucket/a b/ü/").key(of: "name") == "a b/ü/name")
@@ -21,7 +24,10 @@ struct S3Tests {
         #expect(object.folder.description == "s3://bucket/a" && object.name == "b")
     }
 
-    @Test(arguments: ["", "s3://", "s3:///a", "bucket/a", "s3://id:key@bucket", "s3://bucket//a", "s3://bucket/../a", "s3://bucket/a\nb", "s3://..."])
+    @Test(arguments: [
+        "", "s3://", "s3:///a", "bucket/a", "s3://id:key@bucket", "s3://bucket//a", "s3://bucket/../a",
+        "s3://bucket/a\nb", "s3://...",
+    ])
     func invalidAddressesAreRefused(text: String) {
         #expect(throws: InvalidValue.self) { try S3Address.parse(text) }
     }
@@ -57,7 +63,8 @@ struct S3Tests {
 
     @Test func onlyTheRequestedRangeIsAccepted() {
         func size(_ range: String?) -> Int? {
-            S3Folder.byteCount(of: ClientResponse(status: 206, body: SecretBytes(utf8: "abc"), contentRange: range), from: 5)
+            S3Folder.byteCount(
+                of: ClientResponse(status: 206, body: SecretBytes(utf8: "abc"), contentRange: range), from: 5)
         }
         #expect(size("bytes 5-7/20") == 20)
         #expect([nil, "bytes 0-2/20", "bytes 5-8/20", "bytes 5-7/*"].compactMap(size).isEmpty)

@@ -16,7 +16,8 @@ struct VersionPlanTests {
     }
 
     @Test func theCurrentVersionIsWrittenFirstAndTheOthersInTheirOrder() {
-        #expect(VersionPlan([[], [], ["AWSPREVIOUS"], ["AWSCURRENT"], ["NEXT"]]).writes.map(\.place) == [3, 0, 1, 2, 4])
+        #expect(
+            VersionPlan([[], [], ["AWSPREVIOUS"], ["AWSCURRENT"], ["NEXT"]]).writes.map(\.place) == [3, 0, 1, 2, 4])
     }
 
     @Test(arguments: [

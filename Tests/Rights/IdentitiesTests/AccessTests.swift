@@ -20,8 +20,12 @@ struct AccessTests {
         for spelling in [policyARN.lowercased(), "arn" + policyARN.dropFirst(3).uppercased()] {
             #expect(fixture.iam.resourceAttributes(of: spelling).arn == policyARN)
         }
-        #expect(fixture.iam.canonicalARN(policy: "arn:aws:iam::aws:policy/administratoraccess") == "arn:aws:iam::aws:policy/AdministratorAccess")
-        #expect(fixture.iam.canonicalARN(policy: policyARN + "x") == nil && fixture.iam.canonicalARN(policy: "policy") == nil)
+        #expect(
+            fixture.iam.canonicalARN(policy: "arn:aws:iam::aws:policy/administratoraccess")
+                == "arn:aws:iam::aws:policy/AdministratorAccess")
+        #expect(
+            fixture.iam.canonicalARN(policy: policyARN + "x") == nil
+                && fixture.iam.canonicalARN(policy: "policy") == nil)
     }
 
     @Test("a user has its own policies and those of its groups, within its boundary") func policiesOfAUser() throws {
@@ -29,14 +33,17 @@ struct AccessTests {
         let ann = try fixture.user("ann").identity
         try fixture.group("ops")
         let read = try fixture.policy("read")
-        func canRead(_ fixture: AccountFixture) throws -> Bool { try self.canRead(fixture.iam.policies(ofUser: ann.id), ann.arn) }
+        func canRead(_ fixture: AccountFixture) throws -> Bool {
+            try self.canRead(fixture.iam.policies(ofUser: ann.id), ann.arn)
+        }
         #expect(try !canRead(fixture))
         try fixture.iam.attachPolicy(read, to: .group("ops"))
         #expect(try !canRead(fixture))
         try fixture.iam.addUser("ann", toGroup: "ops")
         #expect(try canRead(fixture))
         let before = fixture
-        try fixture.iam.setBoundary(try fixture.policy("limit", Example.allowRead.replacing("secretsmanager", with: "sts")), ofUser: "ann")
+        try fixture.iam.setBoundary(
+            try fixture.policy("limit", Example.allowRead.replacing("secretsmanager", with: "sts")), ofUser: "ann")
         #expect(try !canRead(fixture))
         try fixture.iam.setBoundary(nil, ofUser: "ann")
         #expect(try canRead(fixture))
@@ -103,7 +110,8 @@ struct AccessTests {
         fixture.iam.put(user)
         #expect(fixture.iam.policies(ofUser: ann.id) == nil)
         #expect(fixture.iam.disableIncompleteIdentities() == [ann.arn])
-        #expect([ann, bob].map { fixture.iam.users[id: $0.id]?.inlinePolicies.map(\.name) } == [["DisabledBySalvage"], []])
+        #expect(
+            [ann, bob].map { fixture.iam.users[id: $0.id]?.inlinePolicies.map(\.name) } == [["DisabledBySalvage"], []])
         #expect(fixture.iam.disableIncompleteIdentities() == [])
     }
 
@@ -112,6 +120,8 @@ struct AccessTests {
         let own = try fixture.policy("read")
         #expect(fixture.iam.policy(ofARN: own) != nil)
         #expect(fixture.iam.policy(ofARN: "arn:aws:iam::aws:policy/AdministratorAccess") != nil)
-        for arn in [Example.arn("policy/gone"), "read", "arn:aws:iam::999999999999:policy/read"] { #expect(fixture.iam.policy(ofARN: arn) == nil) }
+        for arn in [Example.arn("policy/gone"), "read", "arn:aws:iam::999999999999:policy/read"] {
+            #expect(fixture.iam.policy(ofARN: arn) == nil)
+        }
     }
 }

@@ -10,7 +10,10 @@ struct TagTests {
         try fixture.profile("x")
         let policy = try fixture.policy("x")
         let provider = try fixture.iam.createOpenIDProvider("https://x.example.com", at: 0).arn
-        return (fixture, [.user("x"), .role("x"), .instanceProfile("x"), .policy(arn: policy), .openIDProvider(arn: provider)])
+        return (
+            fixture,
+            [.user("x"), .role("x"), .instanceProfile("x"), .policy(arn: policy), .openIDProvider(arn: provider)]
+        )
     }
 
     @Test func tagLifecycle() throws {
@@ -18,7 +21,10 @@ struct TagTests {
         for resource in resources {
             try fixture.iam.tag(resource, [IAMTag(key: "b", value: "1"), IAMTag(key: "a", value: "")])
             try fixture.iam.tag(resource, [IAMTag(key: "b", value: "2")])
-            #expect(try paginate(by: 1) { try fixture.iam.tags(of: resource, $0) }.all == [IAMTag(key: "a", value: ""), IAMTag(key: "b", value: "2")])
+            #expect(
+                try paginate(by: 1) { try fixture.iam.tags(of: resource, $0) }.all == [
+                    IAMTag(key: "a", value: ""), IAMTag(key: "b", value: "2"),
+                ])
             try fixture.iam.untag(resource, ["b", "unknown"])
             #expect(try fixture.iam.tags(of: resource, .whole).elements.map(\.key) == ["a"])
         }
@@ -32,7 +38,10 @@ struct TagTests {
         var (fixture, resources) = try Self.makeFixture()
         let tags = [IAMTag(key: "Key", value: "1"), IAMTag(key: "key", value: "2")]
         for resource in resources.prefix(2) {
-            #expect(throws: IdentityFailure.invalid("Duplicate tag keys found. Please note that Tag keys are case insensitive.")) {
+            #expect(
+                throws: IdentityFailure.invalid(
+                    "Duplicate tag keys found. Please note that Tag keys are case insensitive.")
+            ) {
                 try fixture.iam.tag(resource, tags)
             }
             try fixture.iam.tag(resource, [tags[0]])
@@ -43,7 +52,9 @@ struct TagTests {
         }
         for resource in resources.dropFirst(2) {
             try fixture.iam.tag(resource, tags)
-            #expect(throws: IdentityFailure.invalid("Duplicate tag keys found.")) { try fixture.iam.tag(resource, [tags[0], tags[0]]) }
+            #expect(throws: IdentityFailure.invalid("Duplicate tag keys found.")) {
+                try fixture.iam.tag(resource, [tags[0], tags[0]])
+            }
             try fixture.iam.untag(resource, ["KEY", "key"])
             #expect(try fixture.iam.tags(of: resource, .whole).elements == [tags[0]])
         }
@@ -64,7 +75,9 @@ struct TagTests {
         #expect(throws: IdentityFailure.noSuch("OpenId connect Provider \(provider) cannot be found.")) {
             try fixture.iam.untag(.openIDProvider(arn: provider), ["k"])
         }
-        #expect(throws: IdentityFailure.noSuch("Instance Profile y cannot be found.")) { try fixture.iam.tags(of: .instanceProfile("y"), .whole) }
+        #expect(throws: IdentityFailure.noSuch("Instance Profile y cannot be found.")) {
+            try fixture.iam.tags(of: .instanceProfile("y"), .whole)
+        }
     }
 }
 
@@ -74,10 +87,13 @@ struct OpenIDProviderTests {
         let url = "https://oidc.eks.eu-north-1.amazonaws.com:443/id/ABC"
         let first = String(repeating: "a", count: 40)
         let second = String(repeating: "b", count: 40)
-        let provider = try iam.createOpenIDProvider(url, clientIDs: ["sts.amazonaws.com"], thumbprints: [first], at: Example.now)
+        let provider = try iam.createOpenIDProvider(
+            url, clientIDs: ["sts.amazonaws.com"], thumbprints: [first], at: Example.now)
         #expect(provider.arn == Example.arn("oidc-provider/oidc.eks.eu-north-1.amazonaws.com/id/ABC"))
         #expect(provider.url == "oidc.eks.eu-north-1.amazonaws.com/id/ABC")
-        #expect(throws: IdentityFailure.exists("Provider with url \(url) already exists.")) { try iam.createOpenIDProvider(url, at: 0) }
+        #expect(throws: IdentityFailure.exists("Provider with url \(url) already exists.")) {
+            try iam.createOpenIDProvider(url, at: 0)
+        }
 
         try iam.addClientID("b", toOpenIDProvider: provider.arn)
         try iam.addClientID("b", toOpenIDProvider: provider.arn)
@@ -104,7 +120,9 @@ struct OpenIDProviderTests {
     @Test func `a trailing slash is stored in the row, not in its key`() throws {
         var iam = Example.empty
         let provider = try iam.createOpenIDProvider("https://a.example.com:8443/t/", at: 1)
-        #expect(provider.arn == Example.arn("oidc-provider/a.example.com:8443/t/") && provider.url == "a.example.com:8443/t/")
+        #expect(
+            provider.arn == Example.arn("oidc-provider/a.example.com:8443/t/")
+                && provider.url == "a.example.com:8443/t/")
         #expect(try iam.openIDProvider(String(provider.arn.dropLast())) == provider)
         _ = try iam.createOpenIDProvider("https://b.example.com", at: 1)
         let rows = iam.takeChanges().map { row -> String in
@@ -122,8 +140,13 @@ struct OpenIDProviderTests {
     @Test func refusedProviders() throws {
         var iam = Example.empty
         #expect(throws: IdentityFailure.invalid(nil)) { try iam.createOpenIDProvider("http://a.example.com", at: 0) }
-        for url in ["a.example.com", "https://", "https://a b", "https://a.example.com/?x", "https://a.example.com:0", "ftp://a.example.com"] {
-            #expect(throws: IdentityFailure.validation("Invalid Open ID Connect Provider URL")) { try iam.createOpenIDProvider(url, at: 0) }
+        for url in [
+            "a.example.com", "https://", "https://a b", "https://a.example.com/?x", "https://a.example.com:0",
+            "ftp://a.example.com",
+        ] {
+            #expect(throws: IdentityFailure.validation("Invalid Open ID Connect Provider URL")) {
+                try iam.createOpenIDProvider(url, at: 0)
+            }
         }
         let url = "https://a.example.com"
         #expect(throws: IdentityFailure.invalid("Thumbprint list must contain fewer than 5 entries.")) {
@@ -152,7 +175,9 @@ struct ReportTests {
         var theirs = AccountFixture(in: "210987654321")
         try theirs.iam.createAlias("one")
         var fixture = AccountFixture(others: FixedOtherAccounts(accounts: [theirs.iam]))
-        #expect(throws: IdentityFailure.exists("The account alias one already exists.")) { try fixture.iam.createAlias("one") }
+        #expect(throws: IdentityFailure.exists("The account alias one already exists.")) {
+            try fixture.iam.createAlias("one")
+        }
         try fixture.iam.createAlias("two")
         #expect(fixture.iam.alias == "two")
     }
@@ -163,8 +188,13 @@ struct ReportTests {
         try fixture.role("a")
         let arn = try fixture.policy("a")
         _ = try fixture.iam.createPolicyVersion(arn, document: Example.allowAll, asDefault: false, at: 0)
-        let summary = Dictionary(uniqueKeysWithValues: fixture.iam.summary(hasRootKeys: true).map { ($0.name, $0.value) })
-        #expect([summary["Users"], summary["Groups"], summary["Roles"], summary["Policies"], summary["PolicyVersionsInUse"]] == [1, 0, 1, 1, 2])
+        let summary = Dictionary(
+            uniqueKeysWithValues: fixture.iam.summary(hasRootKeys: true).map { ($0.name, $0.value) })
+        #expect(
+            [
+                summary["Users"], summary["Groups"], summary["Roles"], summary["Policies"],
+                summary["PolicyVersionsInUse"],
+            ] == [1, 0, 1, 1, 2])
         #expect([summary["UsersQuota"], summary["RolePolicySizeQuota"]] == [5_000, 10_240])
     }
 
@@ -184,7 +214,9 @@ struct ReportTests {
         try fixture.iam.checkGrowth(since: large, quota: quota)
         // An account loaded from its rows has the same size.
         var copy = Example.empty
-        for row in fixture.iam.takeChanges() { if let content = row.content { try copy.load(key: row.key, content: content) } }
+        for row in fixture.iam.takeChanges() {
+            if let content = row.content { try copy.load(key: row.key, content: content) }
+        }
         try copy.checkGrowth(since: fixture.iam, quota: Quota("", 0))
         try fixture.iam.checkGrowth(since: copy, quota: Quota("", 0))
     }
@@ -205,9 +237,13 @@ struct ReportTests {
         try fixture.user("bea")
         try fixture.group("ops")
         try fixture.role("app", boundary: arn)
-        for holder in [PolicyHolder.user("bea"), .group("ops"), .role("app")] { try fixture.iam.attachPolicy(arn, to: holder) }
+        for holder in [PolicyHolder.user("bea"), .group("ops"), .role("app")] {
+            try fixture.iam.attachPolicy(arn, to: holder)
+        }
         func names(kind: EntityKind? = nil, path: String = "/", usage: PolicyUsage? = nil) throws -> [String] {
-            try paginate(by: 1) { try fixture.iam.entities(ofPolicy: arn, $0, kind: kind, pathPrefix: path, usage: usage) }.all.map(\.identity.name)
+            try paginate(by: 1) {
+                try fixture.iam.entities(ofPolicy: arn, $0, kind: kind, pathPrefix: path, usage: usage)
+            }.all.map(\.identity.name)
         }
         #expect(try names() == ["ops", "app", "ann", "bea"])
         #expect(try names(kind: .user) == ["ann", "bea"])
@@ -250,7 +286,10 @@ struct ReportTests {
         var fixture = AccountFixture()
         try fixture.user("ann", path: "/a/b/")
         #expect(fixture.iam.withPath(Example.arn("user/ann")) == Example.arn("user/a/b/ann"))
-        for arn in [Example.arn("user/x"), Example.arn("role/ann"), Example.arn("user/c/ann"), "*", "arn:aws:iam::999999999999:user/ann"] {
+        for arn in [
+            Example.arn("user/x"), Example.arn("role/ann"), Example.arn("user/c/ann"), "*",
+            "arn:aws:iam::999999999999:user/ann",
+        ] {
             #expect(fixture.iam.withPath(arn) == arn)
         }
     }

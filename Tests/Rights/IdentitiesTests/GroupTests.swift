@@ -12,7 +12,8 @@ struct GroupTests {
             // Adding a user is idempotent.
             for _ in 0..<2 { try fixture.iam.addUser(name, toGroup: "OPS") }
         }
-        #expect(try paginate(by: 2) { try fixture.iam.group("ops", $0).users }.all.map(\.identity.name) == ["a", "b", "c"])
+        #expect(
+            try paginate(by: 2) { try fixture.iam.group("ops", $0).users }.all.map(\.identity.name) == ["a", "b", "c"])
         #expect(try fixture.iam.groups(ofUser: "a", .whole).elements == [ops])
 
         try fixture.iam.updateGroup("ops", newName: "dev", newPath: "/")
@@ -38,7 +39,9 @@ struct GroupTests {
         #expect(throws: IdentityFailure.noSuch(noGroup)) { try fixture.iam.group("y", .whole) }
         #expect(throws: IdentityFailure.noSuch(noGroup)) { try fixture.iam.updateGroup("y", newName: "z") }
         #expect(throws: IdentityFailure.exists("Group with name Ops already exists.")) { try fixture.group("Ops") }
-        #expect(throws: IdentityFailure.exists("Group with name OPS already exists.")) { try fixture.iam.updateGroup("dev", newName: "OPS") }
+        #expect(throws: IdentityFailure.exists("Group with name OPS already exists.")) {
+            try fixture.iam.updateGroup("dev", newName: "OPS")
+        }
     }
 
     @Test func deletionOrder() throws {
@@ -49,11 +52,17 @@ struct GroupTests {
         try fixture.iam.addUser("ann", toGroup: "ops")
         try fixture.iam.attachPolicy(arn, to: .group("ops"))
         try fixture.iam.putInlinePolicy("inline", Example.allowRead, on: .group("ops"))
-        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must remove users from group first.")) { try fixture.iam.deleteGroup("ops") }
+        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must remove users from group first.")) {
+            try fixture.iam.deleteGroup("ops")
+        }
         try fixture.iam.removeUser("ann", fromGroup: "ops")
-        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must detach all policies first.")) { try fixture.iam.deleteGroup("ops") }
+        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must detach all policies first.")) {
+            try fixture.iam.deleteGroup("ops")
+        }
         try fixture.iam.detachPolicy(arn, from: .group("ops"))
-        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must delete policies first.")) { try fixture.iam.deleteGroup("ops") }
+        #expect(throws: IdentityFailure.conflict("Cannot delete entity, must delete policies first.")) {
+            try fixture.iam.deleteGroup("ops")
+        }
         try fixture.iam.deleteInlinePolicy("inline", on: .group("ops"))
         try fixture.iam.deleteGroup("ops")
     }

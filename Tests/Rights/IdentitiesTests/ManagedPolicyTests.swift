@@ -17,7 +17,8 @@ struct ManagedPolicyTests {
         #expect(throws: IdentityFailure.noSuch("Policy \(Example.arn("policy/Read")) was not found.")) {
             try fixture.iam.policy(Example.arn("policy/Read"))
         }
-        #expect(throws: IdentityFailure.exists("A policy called READ already exists. Duplicate names are not allowed.")) { try fixture.policy("READ") }
+        #expect(throws: IdentityFailure.exists("A policy called READ already exists. Duplicate names are not allowed."))
+        { try fixture.policy("READ") }
         try fixture.iam.deletePolicy(arn)
         #expect(throws: IdentityFailure.noSuch("Policy \(arn) was not found.")) { try fixture.iam.deletePolicy(arn) }
     }
@@ -26,21 +27,28 @@ struct ManagedPolicyTests {
         var fixture = AccountFixture()
         let arn = try fixture.policy("p")
         for number in 2...5 {
-            let version = try fixture.iam.createPolicyVersion(arn, document: Example.allowAll, asDefault: number == 3, at: Example.now + Int64(number))
+            let version = try fixture.iam.createPolicyVersion(
+                arn, document: Example.allowAll, asDefault: number == 3, at: Example.now + Int64(number))
             #expect(version.id == "v\(number)")
             #expect(version.isDefault == (number == 3))
         }
         #expect(try fixture.iam.policy(arn).defaultVersion == "v3")
         #expect(try fixture.iam.policy(arn).updatedAt == Example.now + 5)
-        let full = "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version."
+        let full =
+            "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version."
         #expect(throws: IdentityFailure.limit(full)) {
             try fixture.iam.createPolicyVersion(arn, document: Example.allowAll, asDefault: false, at: Example.now)
         }
         let isDefault = IdentityFailure.conflict("Cannot delete the default version of a policy.")
         #expect(throws: isDefault) { try fixture.iam.deletePolicyVersion("v3", of: arn) }
         try fixture.iam.deletePolicyVersion("v5", of: arn)
-        #expect(try fixture.iam.createPolicyVersion(arn, document: Example.denyAll, asDefault: false, at: Example.now).id == "v6")
-        #expect(try paginate(by: 2) { try fixture.iam.policyVersions(arn, $0) }.all.map(\.id) == ["v6", "v4", "v3", "v2", "v1"])
+        #expect(
+            try fixture.iam.createPolicyVersion(arn, document: Example.denyAll, asDefault: false, at: Example.now).id
+                == "v6")
+        #expect(
+            try paginate(by: 2) { try fixture.iam.policyVersions(arn, $0) }.all.map(\.id) == [
+                "v6", "v4", "v3", "v2", "v1",
+            ])
         #expect(try fixture.iam.policyVersion("v6", of: arn).document == Example.denyAll)
         try fixture.iam.setDefaultPolicyVersion("v1", of: arn)
         #expect(try fixture.iam.policyVersion("v1", of: arn).isDefault)
@@ -63,7 +71,9 @@ struct ManagedPolicyTests {
         }
         let noPolicy = IdentityFailure.noSuch("Policy \(unknown) does not exist or is not attachable.")
         #expect(throws: noPolicy) { try fixture.iam.policyVersions(unknown, .whole) }
-        #expect(throws: noPolicy) { try fixture.iam.createPolicyVersion(unknown, document: Example.allowAll, asDefault: true, at: 0) }
+        #expect(throws: noPolicy) {
+            try fixture.iam.createPolicyVersion(unknown, document: Example.allowAll, asDefault: true, at: 0)
+        }
     }
 
     @Test func sizeQuota() throws {
@@ -103,7 +113,9 @@ struct ManagedPolicyTests {
         #expect(try fixture.iam.policy(arn).attachmentCount == 1)
         #expect(try fixture.iam.policyVersion("v1", of: arn).document.contains(#""Action":"*""#))
         #expect(throws: IdentityFailure.self) { try fixture.iam.deletePolicy(arn) }
-        #expect(throws: IdentityFailure.self) { try fixture.iam.createPolicyVersion(arn, document: Example.denyAll, asDefault: true, at: 0) }
+        #expect(throws: IdentityFailure.self) {
+            try fixture.iam.createPolicyVersion(arn, document: Example.denyAll, asDefault: true, at: 0)
+        }
         #expect(throws: IdentityFailure.self) { try fixture.iam.setDefaultPolicyVersion("v1", of: arn) }
         #expect(throws: IdentityFailure.self) { try fixture.iam.tag(.policy(arn: arn), [IAMTag(key: "k", value: "v")]) }
         let unknown = "arn:aws:iam::aws:policy/AmazonBraketFullAccess"
@@ -112,7 +124,9 @@ struct ManagedPolicyTests {
         }
     }
 
-    @Test("every AWS-managed policy document is valid", arguments: AWSPolicies.all.all.map(\.name)) func documentsOfAWS(_ name: String) throws {
+    @Test("every AWS-managed policy document is valid", arguments: AWSPolicies.all.all.map(\.name)) func documentsOfAWS(
+        _ name: String
+    ) throws {
         let record = try #require(AWSPolicies.all[SortKey(ignoringCase: name)])
         _ = try PolicyDocument(identityPolicy: record.versions[0].document.text)
     }

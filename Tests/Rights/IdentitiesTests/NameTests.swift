@@ -3,11 +3,15 @@ import Testing
 @testable import Identities
 
 struct NameTests {
-    @Test("an access key ID encodes its account", arguments: ["000000000000", "000000000001", "123456789012", "999999999999"])
+    @Test(
+        "an access key ID encodes its account",
+        arguments: ["000000000000", "000000000001", "123456789012", "999999999999"])
     func accessKeyIDsEncodeTheAccount(_ account: String) {
         for random: UInt8 in [0x00, 0x5A, 0xFF] {
             for prefix in [AccessKeyID.Prefix.longTerm, .temporary] {
-                let id = AccessKeyID.make(prefix: prefix, account: account, random: [UInt8](repeating: random, count: AccessKeyID.randomByteCount))
+                let id = AccessKeyID.make(
+                    prefix: prefix, account: account,
+                    random: [UInt8](repeating: random, count: AccessKeyID.randomByteCount))
                 #expect(id.count == 20)
                 #expect(id.hasPrefix(prefix.rawValue))
                 #expect(AccessKeyID.account(of: id) == account)
@@ -17,10 +21,14 @@ struct NameTests {
 
     /// The layout matches AWS's, so tools that extract the account from a key ID also work on these IDs.
     @Test func accessKeyIDsUseTheAWSLayout() {
-        #expect(AccessKeyID.make(prefix: .longTerm, account: "123456789012", random: [0, 0, 0, 0, 0]) == "AKIARZPUZDIKAAAAAAAA")
+        #expect(
+            AccessKeyID.make(prefix: .longTerm, account: "123456789012", random: [0, 0, 0, 0, 0])
+                == "AKIARZPUZDIKAAAAAAAA")
     }
 
-    @Test(arguments: ["", "AKIA", "AKIAIOSFODNN7EXAMPLE", "AKIARZPUZDIKAAAAAAA", "AKIA7777777777777777", "AKIAR0PUZDIKAAAAAAAA"])
+    @Test(arguments: [
+        "", "AKIA", "AKIAIOSFODNN7EXAMPLE", "AKIARZPUZDIKAAAAAAA", "AKIA7777777777777777", "AKIAR0PUZDIKAAAAAAAA",
+    ])
     func otherIDsYieldNoAccount(_ id: String) {
         #expect(AccessKeyID.account(of: id) == nil)
     }
@@ -39,7 +47,9 @@ struct NameTests {
         #expect(sortKeys.allSatisfy { SortKey($0.text) == $0 })
     }
 
-    @Test("a marker that no page returned is refused", arguments: ["", "x", "bogus", "AAAA", "AAAAAAAA", "ABCDEFGHIJKLMNOP", "ÄÖÜ"])
+    @Test(
+        "a marker that no page returned is refused",
+        arguments: ["", "x", "bogus", "AAAA", "AAAAAAAA", "ABCDEFGHIJKLMNOP", "ÄÖÜ"])
     func madeUpMarkersAreRefused(_ marker: String) {
         #expect(throws: IdentityFailure.validation("Invalid Marker.")) { try PageRequest(marker: marker) }
     }

@@ -48,8 +48,14 @@ struct RoleTests {
         ("{", "This policy contains invalid Json. Line 1, column 2: the text ends too early."),
         (#"{"Version":"2012-10-17"}"#, "Policy has no statements"),
         (Example.allowAll, "Missing required field Principal"),
-        (Example.trustService.replacing("sts:AssumeRole", with: "sts:*"), "AssumeRole policy may only specify STS AssumeRole actions."),
-        (Example.trustService.replacing(#""Action""#, with: #""Resource":"*","Action""#), "Has prohibited field Resource"),
+        (
+            Example.trustService.replacing("sts:AssumeRole", with: "sts:*"),
+            "AssumeRole policy may only specify STS AssumeRole actions."
+        ),
+        (
+            Example.trustService.replacing(#""Action""#, with: #""Resource":"*","Action""#),
+            "Has prohibited field Resource"
+        ),
         (
             Example.trust(#"{"AWS":"arn:aws:iam::123456789012:role/nope"}"#),
             #"Invalid principal in policy: "AWS":"arn:aws:iam::123456789012:role/nope""#
@@ -72,7 +78,8 @@ struct RoleTests {
         var fixture = AccountFixture()
         let ann = try fixture.user("ann", path: "/a/").identity
         let boss = try fixture.role("boss").identity
-        let document = Example.trust(#"{ "AWS" : ["\#(ann.arn)", "\#(boss.arn)", "999999999999"], "Service": "ec2.amazonaws.com" }"#)
+        let document = Example.trust(
+            #"{ "AWS" : ["\#(ann.arn)", "\#(boss.arn)", "999999999999"], "Service": "ec2.amazonaws.com" }"#)
         try fixture.role("app", trust: document)
         #expect(try fixture.iam.role("app").trustPolicy == document)
         #expect(try #require(fixture.iam.roles[SortKey("app")]).trustPolicy.text.contains(ann.id))
@@ -100,7 +107,9 @@ struct RoleTests {
         }
     }
 
-    @Test("a trust lookup scans no other accounts, and listing roles scans them once") func scansOfOtherAccounts() throws {
+    @Test("a trust lookup scans no other accounts, and listing roles scans them once") func scansOfOtherAccounts()
+        throws
+    {
         var theirs = AccountFixture(in: "210987654321")
         let eve = try theirs.user("eve").identity
         let others = FixedOtherAccounts(accounts: [theirs.iam])
@@ -115,8 +124,11 @@ struct RoleTests {
 
     @Test func trustPolicySize() throws {
         var fixture = AccountFixture()
-        let long = Example.trustService.replacing(#""Effect""#, with: #""Sid":"\#(String(repeating: "a", count: 2_048))","Effect""#)
-        #expect(throws: IdentityFailure.limit("Cannot exceed quota for ACLSizePerRole: 2048")) { try fixture.role("x", trust: long) }
+        let long = Example.trustService.replacing(
+            #""Effect""#, with: #""Sid":"\#(String(repeating: "a", count: 2_048))","Effect""#)
+        #expect(throws: IdentityFailure.limit("Cannot exceed quota for ACLSizePerRole: 2048")) {
+            try fixture.role("x", trust: long)
+        }
     }
 
     @Test func instanceProfiles() throws {
@@ -134,8 +146,12 @@ struct RoleTests {
         #expect(throws: IdentityFailure.noSuch("Role b in Instance Profile web cannot be found.")) {
             try fixture.iam.removeRole(b.identity.name, fromInstanceProfile: "web")
         }
-        #expect(throws: IdentityFailure.noSuch("The role with name c cannot be found.")) { try fixture.iam.addRole("c", toInstanceProfile: "web") }
-        #expect(throws: IdentityFailure.noSuch("Instance Profile x cannot be found.")) { try fixture.iam.addRole("a", toInstanceProfile: "x") }
+        #expect(throws: IdentityFailure.noSuch("The role with name c cannot be found.")) {
+            try fixture.iam.addRole("c", toInstanceProfile: "web")
+        }
+        #expect(throws: IdentityFailure.noSuch("Instance Profile x cannot be found.")) {
+            try fixture.iam.addRole("a", toInstanceProfile: "x")
+        }
         #expect(throws: IdentityFailure.exists("Instance Profile Web already exists.")) { try fixture.profile("Web") }
         #expect(fixture.iam.instanceProfiles(.whole, pathPrefix: "/p").elements.count == 1)
     }

@@ -27,7 +27,9 @@ struct RowTests {
         _ = fixture.iam.takeChanges()
         let before = fixture.iam.contents
         #expect(throws: IdentityFailure.self) { try fixture.iam.updateUser("ann", newName: "bea", newPath: "/x/") }
-        #expect(throws: IdentityFailure.self) { try fixture.iam.tag(.user("ann"), [IAMTag(key: "a", value: ""), IAMTag(key: "aws:", value: "")]) }
+        #expect(throws: IdentityFailure.self) {
+            try fixture.iam.tag(.user("ann"), [IAMTag(key: "a", value: ""), IAMTag(key: "aws:", value: "")])
+        }
         #expect(throws: IdentityFailure.self) { try fixture.iam.putInlinePolicy("x", "{", on: .user("ann")) }
         #expect(fixture.iam.takeChanges().isEmpty)
         #expect(fixture.iam.contents == before)
@@ -40,13 +42,17 @@ struct RowTests {
         #expect(try iam.user(.name("ann")).identity.id == "AIDA1")
         try iam.tag(.user("ann"), [IAMTag(key: "k", value: "v")])
         let content = try #require(iam.takeChanges().first?.content)
-        #expect(String(decoding: content, as: UTF8.self) == #"{"createdAt":1,"id":"AIDA1","name":"Ann","path":"/","tags":[{"key":"k","value":"v"}]}"#)
+        #expect(
+            String(decoding: content, as: UTF8.self)
+                == #"{"createdAt":1,"id":"AIDA1","name":"Ann","path":"/","tags":[{"key":"k","value":"v"}]}"#)
         // A kind of row that this release does not know.
         try iam.load(key: [200, 1], content: [1])
         iam.unload(key: [200, 1])
     }
 
-    @Test("a damaged row is reported with its key", arguments: ["{", #"{"name":"ann"}"#, #"{"createdAt":1,"id":"AIDA1","name":"bea","path":"/"}"#])
+    @Test(
+        "a damaged row is reported with its key",
+        arguments: ["{", #"{"name":"ann"}"#, #"{"createdAt":1,"id":"AIDA1","name":"bea","path":"/"}"#])
     func damagedRows(_ content: String) {
         var iam = Example.empty
         let key = [2] + Array("ann".utf8)
@@ -54,7 +60,9 @@ struct RowTests {
         #expect(iam.users.count == 0)
     }
 
-    @Test("after random changes, the rows reproduce the account and the indexes are consistent", arguments: sampled(1...8)) func randomChanges(_ seed: UInt64) throws {
+    @Test(
+        "after random changes, the rows reproduce the account and the indexes are consistent", arguments: sampled(1...8)
+    ) func randomChanges(_ seed: UInt64) throws {
         var changes = RandomChanges(seed: seed)
         var store = RowStore()
         var follower = Example.empty

@@ -8,7 +8,8 @@ struct SimulationTests {
     private static let read = "secretsmanager:GetSecretValue"
 
     private static func makeSimulation(
-        _ principal: String? = nil, documents: [String] = [], boundaries: [String] = [], actions: [String] = [read], resources: [String] = []
+        _ principal: String? = nil, documents: [String] = [], boundaries: [String] = [], actions: [String] = [read],
+        resources: [String] = []
     ) -> Simulation {
         var simulation = Simulation()
         simulation.principal = principal
@@ -19,7 +20,9 @@ struct SimulationTests {
         return simulation
     }
 
-    private static func firstResult(_ simulation: Simulation, _ fixture: AccountFixture = AccountFixture()) throws -> SimulationResult {
+    private static func firstResult(_ simulation: Simulation, _ fixture: AccountFixture = AccountFixture()) throws
+        -> SimulationResult
+    {
         try #require(try fixture.iam.simulate(simulation, .whole).elements.first)
     }
 
@@ -36,10 +39,13 @@ struct SimulationTests {
         #expect(result.resourceResults.map(\.isWithinBoundary) == [nil])
         #expect(try Self.firstResult(Self.makeSimulation(ops), fixture).decision == .allowed)
 
-        try fixture.iam.setBoundary(try fixture.policy("none", Example.allowRead.replacing("secretsmanager", with: "sts")), ofUser: "ann")
+        try fixture.iam.setBoundary(
+            try fixture.policy("none", Example.allowRead.replacing("secretsmanager", with: "sts")), ofUser: "ann")
         let bounded = try Self.firstResult(Self.makeSimulation(ann), fixture)
         #expect((bounded.decision, bounded.resourceResults[0].isWithinBoundary) == (.implicitDeny, false))
-        #expect(try Self.firstResult(Self.makeSimulation(ann, boundaries: [Example.allowAll]), fixture).decision == .allowed)
+        #expect(
+            try Self.firstResult(Self.makeSimulation(ann, boundaries: [Example.allowAll]), fixture).decision == .allowed
+        )
         try fixture.iam.attachPolicy(try fixture.policy("no", Example.denyAll), to: .user("ann"))
         let denied = try Self.firstResult(Self.makeSimulation(ann), fixture)
         #expect((denied.decision, denied.resourceResults[0].statements.map(\.policy)) == (.explicitDeny, ["no"]))
@@ -60,7 +66,8 @@ struct SimulationTests {
 
     @Test("with several resources, the most restrictive decision wins") func severalResources() throws {
         let document = Example.allowRead.replacing(#""Resource":"*""#, with: #""Resource":"\#(Self.secret)""#)
-        let simulation = Self.makeSimulation(documents: [document], actions: [Self.read, "sts:AssumeRole"], resources: [Self.secret, Self.secret + "x"])
+        let simulation = Self.makeSimulation(
+            documents: [document], actions: [Self.read, "sts:AssumeRole"], resources: [Self.secret, Self.secret + "x"])
         let results = try paginate(by: 1) { try Example.empty.simulate(simulation, $0) }.all
         #expect(results.map(\.action) == simulation.actions)
         #expect(results[0].resourceResults.map(\.decision) == [.allowed, .implicitDeny])
@@ -70,17 +77,26 @@ struct SimulationTests {
     @Test func refusals() throws {
         let user = Example.arn("user/ann")
         for (simulation, failure) in [
-            (Self.makeSimulation(documents: [Example.allowAll, "x"]), IdentityFailure.invalid("Policy input list item 2 has invalid content")),
-            (Self.makeSimulation(documents: [Example.allowAll], resources: ["x"]), .invalid("ResourceNames are not in a valid ARN format: x.")),
+            (
+                Self.makeSimulation(documents: [Example.allowAll, "x"]),
+                IdentityFailure.invalid("Policy input list item 2 has invalid content")
+            ),
+            (
+                Self.makeSimulation(documents: [Example.allowAll], resources: ["x"]),
+                .invalid("ResourceNames are not in a valid ARN format: x.")
+            ),
             (Self.makeSimulation("ann"), .invalid("Invalid ARN provided in the request: ann")),
             (Self.makeSimulation("*"), .invalid("Invalid Entity Arn: * does not clearly define entity type and name.")),
             (Self.makeSimulation(user), .noSuch("Unable to retrieve specified IAM entity.")),
         ] { #expect(throws: failure) { try Example.empty.simulate(simulation, .whole) } }
         var simulation = Self.makeSimulation(documents: [Example.allowAll])
         simulation.resourcePolicy = "x"
-        #expect(throws: IdentityFailure.invalid("Invalid Resource Policy.")) { try Example.empty.simulate(simulation, .whole) }
+        #expect(throws: IdentityFailure.invalid("Invalid Resource Policy.")) {
+            try Example.empty.simulate(simulation, .whole)
+        }
         let wide = Self.makeSimulation(
-            documents: [Example.allowAll], actions: Array(repeating: Self.read, count: 1_000), resources: Array(repeating: Self.secret, count: 1_000))
+            documents: [Example.allowAll], actions: Array(repeating: Self.read, count: 1_000),
+            resources: Array(repeating: Self.secret, count: 1_000))
         let short = try Example.empty.simulate(wide, PageRequest(count: 1_000))
         #expect((2..<20).contains(short.elements.count) && short.marker != nil)
         #expect(try Example.empty.simulate(wide, PageRequest(count: 2)).elements.count == 2)

@@ -20,7 +20,9 @@ struct UserTests {
         #expect(bea.identity.id == ann.identity.id)
         #expect(bea.tags == ann.tags)
         #expect(try fixture.iam.accessKeys(of: .name("bea"), .whole).elements.map(\.userName) == ["Bea"])
-        #expect(throws: IdentityFailure.noSuch("The user with name Ann cannot be found.")) { try fixture.iam.user(.name("Ann")) }
+        #expect(throws: IdentityFailure.noSuch("The user with name Ann cannot be found.")) {
+            try fixture.iam.user(.name("Ann"))
+        }
         try fixture.iam.updateUser("bea", newName: "BEA")
         #expect(try fixture.iam.user(.name("bea")).identity.name == "BEA")
     }
@@ -30,8 +32,12 @@ struct UserTests {
         try fixture.user("ann")
         try fixture.user("bea")
         #expect(throws: IdentityFailure.exists("User with name ANN already exists.")) { try fixture.user("ANN") }
-        #expect(throws: IdentityFailure.exists("User with name Ann already exists.")) { try fixture.iam.updateUser("bea", newName: "Ann") }
-        #expect(throws: IdentityFailure.noSuch("The user with name x cannot be found.")) { try fixture.iam.updateUser("x", newName: "ann") }
+        #expect(throws: IdentityFailure.exists("User with name Ann already exists.")) {
+            try fixture.iam.updateUser("bea", newName: "Ann")
+        }
+        #expect(throws: IdentityFailure.noSuch("The user with name x cannot be found.")) {
+            try fixture.iam.updateUser("x", newName: "ann")
+        }
     }
 
     @Test("a user with dependents cannot be deleted, and AWS's error names them") func deletionOrder() throws {
@@ -55,7 +61,9 @@ struct UserTests {
         try fixture.iam.removeUser("ann", fromGroup: "ops")
         // A boundary does not block deletion.
         try fixture.iam.deleteUser("ann")
-        #expect(throws: IdentityFailure.noSuch("The user with name ann cannot be found.")) { try fixture.iam.deleteUser("ann") }
+        #expect(throws: IdentityFailure.noSuch("The user with name ann cannot be found.")) {
+            try fixture.iam.deleteUser("ann")
+        }
     }
 
     @Test func listsAreSortedByNameAndFilteredByPath() throws {
@@ -81,7 +89,9 @@ struct UserTests {
     @Test func anAccountHasAtMost5000Users() throws {
         var fixture = AccountFixture()
         for number in 0..<5_000 { try fixture.user("user\(number)") }
-        #expect(throws: IdentityFailure.limit("Cannot exceed quota for UsersPerAccount: 5000")) { try fixture.user("one-more") }
+        #expect(throws: IdentityFailure.limit("Cannot exceed quota for UsersPerAccount: 5000")) {
+            try fixture.user("one-more")
+        }
     }
 }
 
@@ -109,7 +119,9 @@ struct AccessKeyTests {
         let id = try fixture.key(of: "ann")
         try fixture.key(of: "ann")
         try fixture.iam.setAccessKey(id, of: .name("ann"), active: false)
-        #expect(throws: IdentityFailure.limit("Cannot exceed quota for AccessKeysPerUser: 2")) { try fixture.key(of: "ann") }
+        #expect(throws: IdentityFailure.limit("Cannot exceed quota for AccessKeysPerUser: 2")) {
+            try fixture.key(of: "ann")
+        }
     }
 
     @Test("a key belongs to one user") func keysOfOthersDoNotExist() throws {
@@ -127,7 +139,9 @@ struct AccessKeyTests {
         var fixture = AccountFixture()
         try fixture.user("ann")
         let id = try fixture.key(of: "ann")
-        func use(_ second: Int64) -> LastUse { LastUse(at: Example.now + second, region: "eu-north-1", service: "secretsmanager") }
+        func use(_ second: Int64) -> LastUse {
+            LastUse(at: Example.now + second, region: "eu-north-1", service: "secretsmanager")
+        }
         #expect(fixture.iam.lastUse(ofAccessKey: id)?.use == nil)
         #expect(fixture.iam.lastUse(ofAccessKey: id)?.userName == "ann")
         let noted = [0, 3_599, 3_600].map { fixture.iam.recordUse(of: id, use($0)) }

@@ -13,13 +13,17 @@ struct CorpusTests {
     private static let rows: [Row] = {
         guard let path, let data = FileManager.default.contents(atPath: path) else { return [] }
         if let list = try? JSONSerialization.jsonObject(with: data) as? [[String: Any]] { return list.map(Row.init) }
-        return data.split(separator: UInt8(ascii: "\n")).compactMap { try? JSONSerialization.jsonObject(with: $0) as? [String: Any] }.map(Row.init)
+        return data.split(separator: UInt8(ascii: "\n")).compactMap {
+            try? JSONSerialization.jsonObject(with: $0) as? [String: Any]
+        }.map(Row.init)
     }()
 
     @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"))
     func `the corpus is complete`() { #expect(Self.rows.count == Self.rowCount) }
 
-    @Test(.enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"), arguments: rows.filter { !$0.hasGuards })
+    @Test(
+        .enabled(if: path != nil, "on request: set IAM_CORPUS to a file of decisions"),
+        arguments: rows.filter { !$0.hasGuards })
     func `decisions match the corpus`(_ row: Row) throws {
         #expect(try row.decide() == row.text("expect"))
     }
@@ -42,12 +46,16 @@ struct CorpusTests {
             let caller = Self.caller(text("principal"))
             let account = members["resourceAccount"] as? String
             let isAny = members["wildcardOnly"] as? Bool == true || text("resource") == "*"
-            let resource = isAny ? ResourceName.any(in: account ?? caller.account) : ResourceName(arn: text("resource"), owner: account)
+            let resource =
+                isAny
+                ? ResourceName.any(in: account ?? caller.account) : ResourceName(arn: text("resource"), owner: account)
             let policies = CallerPolicies(
                 identity: PolicySet(try Self.policies(members["identity"], .identity)),
-                permissionsBoundary: try Self.set(members["boundary"], .identity), session: try Self.set(members["session"], .session))
+                permissionsBoundary: try Self.set(members["boundary"], .identity),
+                session: try Self.set(members["session"], .session))
             let use: PolicyUse =
-                text("action").lowercased().hasPrefix("sts:") ? .trust : text("resource").contains(":kms:") ? .key : .resource
+                text("action").lowercased().hasPrefix("sts:")
+                ? .trust : text("resource").contains(":kms:") ? .key : .resource
             let decision = policies.decide(
                 AccessRequest(caller: caller, action: action, resource: try #require(resource)),
                 resourcePolicy: try Self.policies(members["resourcePolicy"], use).first, context: context(values))
@@ -60,7 +68,9 @@ struct CorpusTests {
         }
 
         private var values: [String: ContextValue] {
-            (members["context"] as? [String: Any] ?? [:]).mapValues { value in (value as? [String]).map(ContextValue.texts) ?? .text("\(value)") }
+            (members["context"] as? [String: Any] ?? [:]).mapValues { value in
+                (value as? [String]).map(ContextValue.texts) ?? .text("\(value)")
+            }
         }
 
         private static func caller(_ text: String) -> Caller {
@@ -83,7 +93,9 @@ struct CorpusTests {
         private static func policies(_ json: Any?, _ use: PolicyUse) throws -> [Policy] {
             let documents = json as? [Any] ?? (json is [String: Any] ? [json as Any] : [])
             return try documents.map { document in
-                try Policy(stored: String(decoding: try JSONSerialization.data(withJSONObject: document), as: UTF8.self), for: use)
+                try Policy(
+                    stored: String(decoding: try JSONSerialization.data(withJSONObject: document), as: UTF8.self),
+                    for: use)
             }
         }
     }

@@ -30,7 +30,8 @@ struct SignInTrustTests {
     @Test(
         "claims verified at sign-in pin the owner at a public issuer, but only with conclave:SignIn",
         arguments: [
-            ("gitlab.com", "groups", "acme/payments"), ("gitlab.com", "email", "a@acme.example"), ("accounts.google.com", "domain", "acme.example"),
+            ("gitlab.com", "groups", "acme/payments"), ("gitlab.com", "email", "a@acme.example"),
+            ("accounts.google.com", "domain", "acme.example"),
         ])
     func owners(issuer: String, claim: String, value: String) throws {
         let condition = #""ForAnyValue:StringEquals":{"\#(issuer):\#(claim)":"\#(value)"}"#

@@ -9,12 +9,15 @@ import Testing
 @Suite("Keyring encodings")
 struct FormatTests {
     /// Encodes a length-prefixed field.
-    private func field(_ bytes: some Collection<UInt8>) -> [UInt8] { [0, 0, UInt8(bytes.count >> 8), UInt8(bytes.count & 0xFF)] + bytes }
+    private func field(_ bytes: some Collection<UInt8>) -> [UInt8] {
+        [0, 0, UInt8(bytes.count >> 8), UInt8(bytes.count & 0xFF)] + bytes
+    }
     private func field(_ text: String) -> [UInt8] { field(text.utf8) }
 
     @Test func `the keyring file has a fixed encoding`() throws {
         let file = KeyringFile(
-            clusterID: "c", sealKind: "file", rootKeyID: "r", sealedRootKey: [1, 2], keys: [KeyringFile.Key(reference: "domain/1", wrapped: [3])])
+            clusterID: "c", sealKind: "file", rootKeyID: "r", sealedRootKey: [1, 2],
+            keys: [KeyringFile.Key(reference: "domain/1", wrapped: [3])])
         let keys = [0, 0, 0, 1] + field("domain/1") + field([3])
         let bytes = Array("conclave-keyring-1\n".utf8) + field("c") + field("file") + field("r") + field([1, 2]) + keys
         #expect(file.encode() == bytes)
@@ -38,7 +41,8 @@ struct FormatTests {
         data.append("bytes".utf8.span.bytes)
         data.append(258)
         let prefix = field("c") + field("secret-value") + field("r")
-        let bytes = Array("conclave-aad-v1".utf8) + prefix + field("text") + field("bytes") + field([0, 0, 0, 0, 0, 0, 1, 2])
+        let bytes =
+            Array("conclave-aad-v1".utf8) + prefix + field("text") + field("bytes") + field([0, 0, 0, 0, 0, 0, 1, 2])
         #expect(data.bytes == bytes)
     }
 

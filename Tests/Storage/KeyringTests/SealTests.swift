@@ -33,9 +33,14 @@ struct KnownAnswerTests {
     func agreement() {
         let alice = secret(bytes("77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a"))
         let bob = bytes("de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f882b4f")
-        #expect(X25519.publicKey(of: alice) == bytes("8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a"))
-        #expect(X25519.sharedSecret(alice, bob).map(reveal) == bytes("4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742"))
-        #expect(X25519.sharedSecret(alice, [UInt8](repeating: 0, count: 32)) == nil && X25519.sharedSecret(alice, []) == nil)
+        #expect(
+            X25519.publicKey(of: alice) == bytes("8520f0098930a754748b7ddcb43ef75a0dbf3a0d26381af4eba4a98eaa9b4e6a"))
+        #expect(
+            X25519.sharedSecret(alice, bob).map(reveal)
+                == bytes("4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742"))
+        #expect(
+            X25519.sharedSecret(alice, [UInt8](repeating: 0, count: 32)) == nil && X25519.sharedSecret(alice, []) == nil
+        )
     }
 
     /// NIST's fixed inputs are random bytes without a label. The NIST vector therefore verifies `block`, and `block`
@@ -44,7 +49,8 @@ struct KnownAnswerTests {
     func derivation() {
         let key = HMACKey(secret(bytes("dd1d91b7d90b2bd3138533ce92b272fbf8a369316aefe242e659cc0ae238afe0")))
         func block(_ fixed: String) -> [UInt8] { key.authenticate(bytes("00000001" + fixed).span.bytes).bytes }
-        let fixed = "01322b96b30acd197979444e468e1c5c6859bf1b1cf951b7e725303e237e46b864a145fab25e517b08f8683d0315bb2911d80a0e8aba17f3b413faac"
+        let fixed =
+            "01322b96b30acd197979444e468e1c5c6859bf1b1cf951b7e725303e237e46b864a145fab25e517b08f8683d0315bb2911d80a0e8aba17f3b413faac"
         #expect(block(fixed).starts(with: bytes("10621342bfb0fd40046c0e29f2cfdbf0")))
         let derived = KBKDF.derive(key: key, label: bytes("aaaa").span.bytes, context: bytes("bbbb").span.bytes)
         #expect(reveal(derived) == block("aaaa00bbbb00000100"))
@@ -56,10 +62,12 @@ struct KnownAnswerTests {
             "010466696c650466696c65007813be4feaeaf204c7fd3358fc9c00721881d174278128227ec674f37f7fe97b6d0101097365616c2f6669"
                 + "6c65000000000000000000000000000000000000000000000000000000002c6577f317ead17622d4aa72d86f5f062bf4f9861747e4f461"
                 + "2b34989655f51d53d568ec7d90404f59bc2ac8ef60e9b4010104726f6f7400000000000000000000000000000000000000000000000000"
-                + "00000094c3764b95114b12c959670364b2c34dcf709a8dd63bf4101eadf4de3a78c8e70ee97ea821e45abf1ee5b72cf2140a9fb0")
+                + "00000094c3764b95114b12c959670364b2c34dcf709a8dd63bf4101eadf4de3a78c8e70ee97ea821e45abf1ee5b72cf2140a9fb0"
+        )
         let key = SealKey(key: secret(Array(0..<32)))
         let root = [UInt8](32..<64)
-        let keys = Keyring.newKeys(clusterID: "c", root: WrappingKey(reference: "root/r", key: secret(root), cluster: "c"))
+        let keys = Keyring.newKeys(
+            clusterID: "c", root: WrappingKey(reference: "root/r", key: secret(root), cluster: "c"))
         let file = KeyringFile(clusterID: "c", sealKind: "several", rootKeyID: "r", sealedRootKey: encoded, keys: keys)
         let keyring = try Keyring.open(file.encode(), from: "test", seal: key)
         #expect(reveal(keyring.root) == root && keyring.seals == [Seal(.first, recipient: key.recipient)])
@@ -71,7 +79,8 @@ struct KnownAnswerTests {
         let cases: [(SealLabel.Source, String)] = [
             (.file(path: "p"), "\u{4}file\u{1}\u{1}p"), (.credential(name: "c"), "\u{a}credential\u{1}c"),
             (.shares(ShareSet(threshold: 2, hashes: [[7], [8]])), "\u{6}shares\u{2}\u{2}\u{1}\u{7}\u{1}\u{8}"),
-            (.kms(key, ciphertext: [9]), "\u{3}kms\u{1}e\u{1}r\u{1}k\u{1}\u{1}c\u{0}\u{1}\u{9}"), (.tpm(key: "k", peer: "p"), "\u{3}tpm\u{1}k\u{1}p"),
+            (.kms(key, ciphertext: [9]), "\u{3}kms\u{1}e\u{1}r\u{1}k\u{1}\u{1}c\u{0}\u{1}\u{9}"),
+            (.tpm(key: "k", peer: "p"), "\u{3}tpm\u{1}k\u{1}p"),
         ]
         for (source, expected) in cases {
             var written: [UInt8] = []
@@ -92,7 +101,8 @@ struct ShareTests {
         #expect(reveal(share.text) == Array(text.utf8))
         let lookalikes = text.replacing("0", with: "o").replacing("1", with: "l")
         for typed in [
-            text.lowercased(), text.uppercased(), "Share 3: \(text)\r\n", text.replacing("-", with: " – "), String(text.dropFirst(18)), lookalikes,
+            text.lowercased(), text.uppercased(), "Share 3: \(text)\r\n", text.replacing("-", with: " – "),
+            String(text.dropFirst(18)), lookalikes,
         ] {
             #expect(try Share(text: secret(Array(typed.utf8))).hash == share.hash)
         }
@@ -115,7 +125,9 @@ struct ShareTests {
         let key = SealKey.random()
         let shares = try #require(ShareSet.split(key, into: 6, threshold: threshold)).shares
         for choice in 1..<64 {
-            let chosen = shares.indices.filter { (choice >> $0) & 1 == 1 }.map { (x: shares[$0].number, y: shares[$0].value) }
+            let chosen = shares.indices.filter { (choice >> $0) & 1 == 1 }.map {
+                (x: shares[$0].number, y: shares[$0].value)
+            }
             let isKey = reveal(Shamir.combine(chosen)) == reveal(key.secret)
             #expect(isKey == (chosen.count >= threshold))
         }
@@ -146,7 +158,9 @@ struct SealTests {
     init() throws {
         directory = try TemporaryDirectory()
         keyring = try Keyring.create(clusterID: "c", seal: first, path: directory.path + "/keyring")
-        try keyring.changeSeals(at: path) { $0 + [Seal(SealLabel(name: "second", source: .credential(name: "c")), recipient: second.recipient)] }
+        try keyring.changeSeals(at: path) {
+            $0 + [Seal(SealLabel(name: "second", source: .credential(name: "c")), recipient: second.recipient)]
+        }
     }
 
     @Test("each seal opens the file until it is removed, and the last cannot be removed")

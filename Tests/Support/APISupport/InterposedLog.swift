@@ -21,7 +21,8 @@ final class InterposedLog: ReplicatedLog {
     ///   proceed, or returns a failure to refuse it.
     init(
         _ inner: MemoryLog,
-        before: @escaping @Sendable (Mutation, MemoryLog, @escaping @Sendable () -> Void) -> ProposalFailure? = { _, _, proceed in
+        before: @escaping @Sendable (Mutation, MemoryLog, @escaping @Sendable () -> Void) -> ProposalFailure? = {
+            _, _, proceed in
             proceed()
             return nil
         }
@@ -32,7 +33,9 @@ final class InterposedLog: ReplicatedLog {
 
     func propose(_ mutation: Mutation, completion: @escaping Completion) {
         let inner = inner
-        if let failure = before(mutation, inner, { inner.propose(mutation, completion: completion) }) { completion(.failure(failure)) }
+        if let failure = before(mutation, inner, { inner.propose(mutation, completion: completion) }) {
+            completion(.failure(failure))
+        }
     }
 
     func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) {

@@ -26,7 +26,9 @@ extension TestService {
     ) async throws -> Output {
         await withCheckedContinuation { continuation in log.applier.whenEverythingIsVisible { continuation.resume() } }
         let (mutation, output) = try identityChange(of: account, change)
-        let outcome = try await withCheckedThrowingContinuation { continuation in log.propose(mutation) { continuation.resume(with: $0) } }
+        let outcome = try await withCheckedThrowingContinuation { continuation in
+            log.propose(mutation) { continuation.resume(with: $0) }
+        }
         guard outcome == .done else { throw RefusedChange(outcome: outcome) }
         return output
     }
@@ -53,12 +55,14 @@ extension TestService {
     func makeUser(
         _ name: String, policy: String? = nil, boundary: String? = nil, in account: String = TestService.account
     ) async throws -> RequestSigner {
-        let id = AccessKeyID.make(prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let id = AccessKeyID.make(
+            prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let secret = AccessKey.randomSecret()
         let wrapped = store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
         try await changeIdentities(of: account) { identities in
             let boundary = try boundary.map {
-                try identities.createPolicy("\(name)-boundary", document: $0, id: newID(.policy), at: nowSeconds).identity.arn
+                try identities.createPolicy("\(name)-boundary", document: $0, id: newID(.policy), at: nowSeconds)
+                    .identity.arn
             }
             _ = try identities.createUser(name, boundary: boundary, id: newID(.user), at: nowSeconds)
             if let policy { try identities.putInlinePolicy("p", policy, on: .user(name)) }
@@ -69,8 +73,10 @@ extension TestService {
 
     /// Creates a role with an optional inline policy.
     @discardableResult
-    func makeRole(_ name: String, policy: String? = nil, in account: String = TestService.account) async throws -> Role {
-        let trust = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"\#(account)"},"Action":"sts:AssumeRole"}}"#
+    func makeRole(_ name: String, policy: String? = nil, in account: String = TestService.account) async throws -> Role
+    {
+        let trust =
+            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":{"AWS":"\#(account)"},"Action":"sts:AssumeRole"}}"#
         return try await changeIdentities(of: account) { identities in
             let role = try identities.createRole(name, trustPolicy: trust, id: newID(.role), at: nowSeconds)
             if let policy { try identities.putInlinePolicy("p", policy, on: .role(name)) }
@@ -82,31 +88,46 @@ extension TestService {
     ///
     /// - Parameter policy: The session policy document.
     func openSession(in role: Role, policy: String? = nil) throws -> (signer: RequestSigner, token: String) {
-        var session = Session(.role(id: role.identity.id, name: role.identity.name), name: "s", issuedAt: nowSeconds, expiresAt: nowSeconds + 3_600)
+        var session = Session(
+            .role(id: role.identity.id, name: role.identity.name), name: "s", issuedAt: nowSeconds,
+            expiresAt: nowSeconds + 3_600)
         session.policy = policy
         let account = String(role.identity.arn.split(separator: ":")[3])
-        let id = AccessKeyID.make(prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let id = AccessKeyID.make(
+            prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let credentials = try services.sessionKeys.tokens().issue(session, in: account, accessKeyID: id)
-        let signer = RequestSigner(accessKeyID: id, secret: credentials.secret, region: Self.region, service: "secretsmanager")
+        let signer = RequestSigner(
+            accessKeyID: id, secret: credentials.secret, region: Self.region, service: "secretsmanager")
         return (signer, credentials.sessionToken)
     }
 
-    private func newID(_ prefix: UniqueID.Prefix) -> String { UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount)) }
+    private func newID(_ prefix: UniqueID.Prefix) -> String {
+        UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount))
+    }
 
     // MARK: Calls
 
     /// Like ``call(_:json:more:)``, but signed by `signer`.
     ///
     /// - Parameter token: The session token, for temporary credentials.
-    func call(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil) async throws -> TestAnswer {
+    func call(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil) async throws
+        -> TestAnswer
+    {
         try await begin(operation, json: body, as: signer, token: token).get()
     }
 
     /// Starts a call signed by `signer` without awaiting it, so that a test can act while it runs.
-    func begin(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil) -> EventLoopFuture<TestAnswer> {
-        var headers = [("host", Self.host), ("content-type", "application/x-amz-json-1.1"), ("x-amz-target", "secretsmanager.\(operation)")]
+    func begin(_ operation: String, json body: String, as signer: RequestSigner, token: String? = nil)
+        -> EventLoopFuture<TestAnswer>
+    {
+        var headers = [
+            ("host", Self.host), ("content-type", "application/x-amz-json-1.1"),
+            ("x-amz-target", "secretsmanager.\(operation)"),
+        ]
         if let token { headers.append(("x-amz-security-token", token)) }
-        let signature = signer.sign(headers: headers.map { (name: $0.0, value: $0.1) }, body: body.utf8.span.bytes, now: now.millisecondsSince1970)
+        let signature = signer.sign(
+            headers: headers.map { (name: $0.0, value: $0.1) }, body: body.utf8.span.bytes,
+            now: now.millisecondsSince1970)
         return begin(headers: headers + signature.map { ($0.name, $0.value) }, body: body)
     }
 
@@ -130,23 +151,28 @@ extension TestService {
 
 /// Builds policy documents and statements.
 enum Document {
-    static func of(_ statements: String...) -> String { #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"# }
+    static func of(_ statements: String...) -> String {
+        #"{"Version":"2012-10-17","Statement":[\#(statements.joined(separator: ","))]}"#
+    }
 
     /// - Parameters:
     ///   - principal: The principal as JSON; nil for identity policies.
     ///   - condition: The condition as JSON.
     static func statement(
-        _ effect: String, _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*", principal: String? = nil,
+        _ effect: String, _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*",
+        principal: String? = nil,
         if condition: String? = nil
     ) -> String {
         let list = actions.map { "\"\($0)\"" }.joined(separator: ",")
         return #"{"Effect":"\#(effect)","\#(not ? "NotAction" : "Action")":[\#(list)],"Resource":"\#(resource)""#
-            + (principal.map { #","Principal":\#($0)"# } ?? "") + (condition.map { #","Condition":\#($0)"# } ?? "") + "}"
+            + (principal.map { #","Principal":\#($0)"# } ?? "") + (condition.map { #","Condition":\#($0)"# } ?? "")
+            + "}"
     }
 
     /// Returns an Allow statement.
     static func statement(
-        _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*", principal: String? = nil,
+        _ actions: [String] = ["secretsmanager:*"], not: Bool = false, on resource: String = "*",
+        principal: String? = nil,
         if condition: String? = nil
     ) -> String { statement("Allow", actions, not: not, on: resource, principal: principal, if: condition) }
 
@@ -161,6 +187,7 @@ extension TestRefusal {
     static func denied(_ caller: String, _ action: String, on resource: String?, _ reason: String) -> TestRefusal {
         service(
             "AccessDeniedException",
-            "User: \(caller) is not authorized to perform: \(action)\(resource.map { " on resource: \($0)" } ?? "") \(reason)")
+            "User: \(caller) is not authorized to perform: \(action)\(resource.map { " on resource: \($0)" } ?? "") \(reason)"
+        )
     }
 }

@@ -58,7 +58,8 @@ final class TestService: Sendable {
     ///   - extra: A test service to offer in addition to the shipped ones.
     ///   - wrap: Wraps the log that operations use, so that a test can intercept it.
     init(
-        level: FeatureLevel = .newest, logger: Logger? = nil, extra: (service: Service, component: any Component)? = nil,
+        level: FeatureLevel = .newest, logger: Logger? = nil,
+        extra: (service: Service, component: any Component)? = nil,
         wrap: (MemoryLog) -> any ReplicatedLog = { $0 }
     ) throws {
         var quiet = Logger(label: "test")
@@ -70,11 +71,14 @@ final class TestService: Sendable {
         var environment = Environment.Configuration(path: directory.appendingPathComponent("state").path)
         environment.mapSizeBytes = 1 << 30
         environment.durability = .noMetaSync
-        store = try StateStore(environment: Environment(environment), keyring: keyring, scope: ARNScope(region: Self.region), schema: Conclave.schema)
+        store = try StateStore(
+            environment: Environment(environment), keyring: keyring, scope: ARNScope(region: Self.region),
+            schema: Conclave.schema)
         let account = try #require(AccountID(Self.account))
         let wrapped = keyring.wrapCredential(Self.secretKey, accessKeyID: Self.accessKeyID, account: Self.account)
         let first: [Command] = [
-            .migrate, .createAccount, .putAccessKey(PutAccessKey(id: Self.accessKeyID, wrappedSecret: wrapped, isActive: true)),
+            .migrate, .createAccount,
+            .putAccessKey(PutAccessKey(id: Self.accessKeyID, wrappedSecret: wrapped, isActive: true)),
         ]
         try store.environment.write { [store] txn in
             try store.passMembership([], level: level, at: 1, term: 0, in: &txn)
@@ -83,32 +87,45 @@ final class TestService: Sendable {
                 _ = try store.apply(mutation, at: UInt64(index + 2), in: &txn)
             }
         }
-        log = MemoryLog(stateMachine: store, appliedIndex: UInt64(first.count + 1), logger: quiet) { preconditionFailure($0) }
+        log = MemoryLog(stateMachine: store, appliedIndex: UInt64(first.count + 1), logger: quiet) {
+            preconditionFailure($0)
+        }
         let applier = log.applier
         recorder = AccessRecorder(
-            log: log, keyTerm: keyring.currentTerm, clock: { clock.now }, whenVisible: { applier.whenEverythingIsVisible($0) })
+            log: log, keyTerm: keyring.currentTerm, clock: { clock.now },
+            whenVisible: { applier.whenEverythingIsVisible($0) })
         // Capabilities build their components from a running node. There is none here, so the components are built
         // directly.
         var components: [any Component] = [
-            KMSKeyCache(store: store, applier: applier), recorder, SecretPolicyPresenceCache(store: store, applier: applier),
+            KMSKeyCache(store: store, applier: applier), recorder,
+            SecretPolicyPresenceCache(store: store, applier: applier),
             RunnerRegistry { _ in [] },
-            FunctionSessions(), ClusterDescriber { throw NoCluster() }, WatcherRegistry(feed: store.changeFeed, log: log),
-            IdentityProviders(handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
+            FunctionSessions(), ClusterDescriber { throw NoCluster() },
+            WatcherRegistry(feed: store.changeFeed, log: log),
+            IdentityProviders(
+                handle: StateHandle(store: store, log: log, visibility: applier) { clock.now }, logger: quiet),
         ]
         var offered = Conclave.services.filter { !$0.components.contains { $0 == AdminQueryContext.self } }
         if let extra {
             components.append(extra.component)
             offered.append(extra.service)
         }
-        let state = ReplicatedState(store: store, log: wrap(log), applier: applier, components: components, logger: quiet)
+        let state = ReplicatedState(
+            store: store, log: wrap(log), applier: applier, components: components, logger: quiet)
         services = Services(state: state, offering: offered, clock: { clock.now })
         let keys = AccessKeyDirectory(services, logger: quiet)
         responder = APIResponder(services: services, logger: logger ?? quiet) { service in
-            RequestVerifier(region: Self.region, service: service, acceptsPresigned: true) { keys.find($0, sessionToken: $1) }
+            RequestVerifier(region: Self.region, service: service, acceptsPresigned: true) {
+                keys.find($0, sessionToken: $1)
+            }
         }
         signers = Dictionary(
             uniqueKeysWithValues: Set(offered.map(\.name)).map { name in
-                (name, RequestSigner(accessKeyID: Self.accessKeyID, secret: Self.secretKey, region: Self.region, service: name))
+                (
+                    name,
+                    RequestSigner(
+                        accessKeyID: Self.accessKeyID, secret: Self.secretKey, region: Self.region, service: name)
+                )
             })
         eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         self.clock = clock
@@ -145,7 +162,8 @@ final class TestService: Sendable {
     /// Creates a KMS key that every account may use, and returns its ARN.
     @discardableResult
     func makeKey(_ alias: String) async throws -> String {
-        let policy = #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"kms:*","Resource":"*"}}"#
+        let policy =
+            #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Principal":"*","Action":"kms:*","Resource":"*"}}"#
         let made = try await kms("CreateKey", ["Policy": policy]).json["KeyMetadata"] as? [String: Any]
         let arn = try #require(made?["Arn"] as? String)
         #expect(try await kms("CreateAlias", ["AliasName": alias, "TargetKeyId": arn]).status == 200)
@@ -156,35 +174,48 @@ final class TestService: Sendable {
     ///
     /// - Parameter service: The service name to sign for.
     func query(_ form: String, service: String = "sts") async throws -> TestAnswer {
-        try await send(headers: signed([("content-type", "application/x-www-form-urlencoded; charset=utf-8")], form, for: service), body: form)
+        try await send(
+            headers: signed([("content-type", "application/x-www-form-urlencoded; charset=utf-8")], form, for: service),
+            body: form)
     }
 
     /// Starts a signed call to any service that uses the AWS JSON protocol.
-    func begin(target: String, of service: String, _ members: [String: any Sendable], from client: ClientPresence) throws -> EventLoopFuture<
-        TestAnswer
-    > {
+    func begin(target: String, of service: String, _ members: [String: any Sendable], from client: ClientPresence)
+        throws -> EventLoopFuture<
+            TestAnswer
+        >
+    {
         let headers = [("content-type", "application/x-amz-json-1.1"), ("x-amz-target", target)]
         let body = jsonText(members)
         return begin(headers: try signed(headers, body, for: service), body: body, client: client)
     }
 
     /// Sends a signed POST to Lambda.
-    func lambda(_ path: String, _ members: [String: any Sendable], headers: [(String, String)] = []) async throws -> TestAnswer {
+    func lambda(_ path: String, _ members: [String: any Sendable], headers: [(String, String)] = []) async throws
+        -> TestAnswer
+    {
         let body = jsonText(members)
         return try await send(path: path, headers: signed(headers, body, path: path, for: "lambda"), body: body)
     }
 
-    private func signed(_ headers: [(String, String)], _ body: String, path: String = "/", for service: String) throws -> [(String, String)] {
+    private func signed(_ headers: [(String, String)], _ body: String, path: String = "/", for service: String) throws
+        -> [(String, String)]
+    {
         guard let signer = signers[service] else { throw UnknownService(name: service) }
         let headers = [("host", Self.host)] + headers
         return headers
-            + signer.sign(path: path, headers: headers.map { (name: $0.0, value: $0.1) }, body: body.utf8.span.bytes, now: now.millisecondsSince1970)
+            + signer.sign(
+                path: path, headers: headers.map { (name: $0.0, value: $0.1) }, body: body.utf8.span.bytes,
+                now: now.millisecondsSince1970
+            )
             .map { ($0.name, $0.value) }
     }
 
     struct UnknownService: Error { var name: String }
 
-    func call(_ operation: String, _ members: [String: any Sendable] = [:], more: [(String, String)] = []) async throws -> TestAnswer {
+    func call(_ operation: String, _ members: [String: any Sendable] = [:], more: [(String, String)] = []) async throws
+        -> TestAnswer
+    {
         try await call(operation, json: jsonText(members), more: more)
     }
 
@@ -202,14 +233,17 @@ final class TestService: Sendable {
     }
 
     /// Passes a raw request to the responder on the event loop, as a connection would.
-    func send(method: String = "POST", path: String = "/", headers: [(String, String)], body: String) async throws -> TestAnswer {
+    func send(method: String = "POST", path: String = "/", headers: [(String, String)], body: String) async throws
+        -> TestAnswer
+    {
         try await begin(method: method, path: path, headers: headers, body: body).get()
     }
 
     /// Starts a raw request without awaiting it. Any task submitted to the event loop afterwards runs after the request
     /// has started.
     func begin(
-        method: String = "POST", path: String = "/", headers: [(String, String)], body: String, client: ClientPresence = ClientPresence()
+        method: String = "POST", path: String = "/", headers: [(String, String)], body: String,
+        client: ClientPresence = ClientPresence()
     ) -> EventLoopFuture<TestAnswer> {
         let responder = responder
         let eventLoop = eventLoop
@@ -221,7 +255,8 @@ final class TestService: Sendable {
             }
         }.map { response in
             TestAnswer(
-                status: Int(response.status), contentType: response.contentType, headers: response.headers, body: String(buffer: response.body),
+                status: Int(response.status), contentType: response.contentType, headers: response.headers,
+                body: String(buffer: response.body),
                 isUnauthenticated: response.isUnauthenticated)
         }
     }
@@ -229,7 +264,8 @@ final class TestService: Sendable {
     /// Creates another account, as an operator would.
     func makeAccount(_ id: String) async throws {
         guard let account = AccountID(id) else { preconditionFailure("twelve digits are an account") }
-        let mutation = Mutation(account: account, at: clock.now, keyTerm: store.keyring.currentTerm, command: .createAccount)
+        let mutation = Mutation(
+            account: account, at: clock.now, keyTerm: store.keyring.currentTerm, command: .createAccount)
         try await withCheckedThrowingContinuation { (made: CheckedContinuation<Void, any Error>) in
             log.propose(mutation) { result in made.resume(with: result.map { _ in () }.mapError { $0 as any Error }) }
         }
@@ -246,7 +282,8 @@ final class TestService: Sendable {
 
     /// Creates a secret with a value and returns the version ID.
     @discardableResult
-    func create(_ name: String, _ value: String = "value", _ more: [String: any Sendable] = [:]) async throws -> String {
+    func create(_ name: String, _ value: String = "value", _ more: [String: any Sendable] = [:]) async throws -> String
+    {
         let token = newToken()
         try await ok(
             "CreateSecret",
@@ -294,7 +331,9 @@ struct TestAnswer: Sendable {
     var refusal: TestRefusal {
         let message = string("Message")
         let other = string("message")
-        return TestRefusal(status: status, type: string("__type") ?? "", message: message == other ? message : "\(json): the spellings differ")
+        return TestRefusal(
+            status: status, type: string("__type") ?? "",
+            message: message == other ? message : "\(json): the spellings differ")
     }
 }
 
@@ -306,11 +345,14 @@ struct TestRefusal: Equatable, Sendable, CustomStringConvertible {
 
     static func service(_ type: String, _ message: String) -> TestRefusal { TestRefusal(type: type, message: message) }
     static func validation(_ message: String) -> TestRefusal { service("ValidationException", message) }
-    static func serialization(_ message: String? = nil) -> TestRefusal { TestRefusal(type: "SerializationException", message: message) }
+    static func serialization(_ message: String? = nil) -> TestRefusal {
+        TestRefusal(type: "SerializationException", message: message)
+    }
     /// An error without a message.
     static func bare(_ type: String) -> TestRefusal { TestRefusal(type: type) }
 
-    static let notFound = TestRefusal.service("ResourceNotFoundException", "Secrets Manager can't find the specified secret.")
+    static let notFound = TestRefusal.service(
+        "ResourceNotFoundException", "Secrets Manager can't find the specified secret.")
     static let invalidName = TestRefusal.validation(
         "Invalid name. Must be a valid name containing alphanumeric characters, or any of the following: -/_+=.@!")
     static let markedForDeletion = TestRefusal.service(
@@ -318,7 +360,9 @@ struct TestRefusal: Equatable, Sendable, CustomStringConvertible {
     static let nextToken = TestRefusal.service("InvalidNextTokenException", "The pagination token is no longer valid.")
     static func parameter(_ message: String) -> TestRefusal { service("InvalidParameterException", message) }
     static func request(_ message: String) -> TestRefusal { service("InvalidRequestException", message) }
-    static func malformedPolicy(_ message: String) -> TestRefusal { service("MalformedPolicyDocumentException", message) }
+    static func malformedPolicy(_ message: String) -> TestRefusal {
+        service("MalformedPolicyDocumentException", message)
+    }
 
     var description: String { "\(status) \(type): \(message ?? "(no text)")" }
 }
@@ -329,6 +373,8 @@ func filter(_ key: String, _ values: [String]) -> [String: any Sendable] { ["Key
 func newToken() -> String { UUID().uuidString.lowercased() }
 
 func jsonText(_ members: [String: any Sendable]) -> String {
-    guard let data = try? JSONSerialization.data(withJSONObject: members) else { preconditionFailure("tests build valid JSON") }
+    guard let data = try? JSONSerialization.data(withJSONObject: members) else {
+        preconditionFailure("tests build valid JSON")
+    }
     return String(decoding: data, as: UTF8.self)
 }

@@ -23,11 +23,15 @@ final class RegionFixture {
 
     /// The description of this cluster that other regions store when they pair with it.
     var regionInfo: Region {
-        Region(name: region, clusterID: "cluster of \(region)", authorityPEM: "CA of \(region)", endpoints: [.of("\(region).example:1")])
+        Region(
+            name: region, clusterID: "cluster of \(region)", authorityPEM: "CA of \(region)",
+            endpoints: [.of("\(region).example:1")])
     }
 
     func pair(with other: RegionFixture) throws {
-        for (one, another) in [(self, other), (other, self)] { _ = try one.apply(.pair(another.regionInfo, token: nil)) }
+        for (one, another) in [(self, other), (other, self)] {
+            _ = try one.apply(.pair(another.regionInfo, token: nil))
+        }
     }
 
     @discardableResult
@@ -35,7 +39,9 @@ final class RegionFixture {
 
     /// - Parameter suffix: The suffix of the secret's ARN.
     @discardableResult
-    func create(_ name: String, _ value: String, suffix: String = "AbC123", replicas: ReplicaRequest? = nil) throws -> Outcome {
+    func create(_ name: String, _ value: String, suffix: String = "AbC123", replicas: ReplicaRequest? = nil) throws
+        -> Outcome
+    {
         let command = CreateSecret(secret: .of(name, suffix: suffix), version: .of("v1", value, in: name))
         guard let replicas else { return try fixture.apply(.createSecret(command)) }
         return try apply(.createSecret(command, replicas))
@@ -56,7 +62,8 @@ final class RegionFixture {
         for version in record.versions where version.isLabelled {
             let value = try store.value(at: .of(name), VersionSelector(id: version.id)).get()
             content.versions[version.id.rawValue] = Content.Version(
-                labels: version.labels.map(\.rawValue), value: String(decoding: value.value.ciphertext, as: UTF8.self), createdAt: version.createdAt,
+                labels: version.labels.map(\.rawValue), value: String(decoding: value.value.ciphertext, as: UTF8.self),
+                createdAt: version.createdAt,
                 fingerprint: version.fingerprint)
         }
         return content
@@ -95,7 +102,10 @@ struct TestDelivery {
     init(from sender: RegionFixture, to receiver: RegionFixture) throws {
         self.sender = sender
         self.receiver = receiver
-        guard case .session(let session, let history) = try receiver.apply(.beginSession(from: sender.region)).regionAnswer else { return }
+        guard
+            case .session(let session, let history) = try receiver.apply(.beginSession(from: sender.region))
+                .regionAnswer
+        else { return }
         self.session = session
         try sender.apply(.changeHistory(of: receiver.region, to: history))
     }
@@ -109,7 +119,9 @@ struct TestDelivery {
         let copies = pending.map { delivery in
             delivery.copy.mapValues { version, value in
                 let text = String(decoding: value.ciphertext, as: UTF8.self)
-                let fingerprint = NewVersion.of(version.id.rawValue, text, in: delivery.copy.secret.name.rawValue, kind: version.kind).fingerprint
+                let fingerprint = NewVersion.of(
+                    version.id.rawValue, text, in: delivery.copy.secret.name.rawValue, kind: version.kind
+                ).fingerprint
                 return ReplicaValue(value: value, fingerprint: fingerprint)
             }
         }

@@ -11,11 +11,15 @@ extension StoreFixture {
     /// Like `createCluster()`, but with a properly sealed CA key that the sweep can open.
     func createClusterWithSealedKey() throws {
         let (table, key) = ClusterRecord.authorityKeyPlace
-        let sealed = try store.keyring.sealRecord(key.span.bytes, table: table, key: key.span.bytes, revision: 1, term: 1)
-        _ = try cluster(.createCluster(CreateCluster(authorityPEM: "CA", sealedAuthorityKey: sealed, firstNode: .of("first"))))
+        let sealed = try store.keyring.sealRecord(
+            key.span.bytes, table: table, key: key.span.bytes, revision: 1, term: 1)
+        _ = try cluster(
+            .createCluster(CreateCluster(authorityPEM: "CA", sealedAuthorityKey: sealed, firstNode: .of("first"))))
     }
 
-    func advanceRekeying() throws -> Outcome { try apply(.rekey(.advance(from: try store.rekeying().since, nextNode: NodeID(2)))) }
+    func advanceRekeying() throws -> Outcome {
+        try apply(.rekey(.advance(from: try store.rekeying().since, nextNode: NodeID(2))))
+    }
 
     /// Runs the rotation of the cluster's keys until `isReached` holds. Starts a rotation if none is in progress.
     func rekey(keyFile: String, until isReached: (Rekeying) -> Bool) throws {

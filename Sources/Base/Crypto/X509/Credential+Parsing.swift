@@ -22,7 +22,8 @@ extension Credential {
     package func parsed() throws(CredentialError) -> (chain: [Certificate], key: PrivateKey) {
         let chain: [Certificate]
         do throws(CertificateError) { chain = try Certificate.bundle(pem: certificatePEM) } catch {
-            throw CredentialError(part: .certificate, reason: "no certificate in PEM form can be read (\(error.reason))")
+            throw CredentialError(
+                part: .certificate, reason: "no certificate in PEM form can be read (\(error.reason))")
         }
         let key: PrivateKey
         do throws(CertificateError) { key = try PrivateKey(pem: privateKeyPEM) } catch {
@@ -39,7 +40,9 @@ extension Credential {
         case let index?:
             throw CredentialError(
                 part: .certificate,
-                reason: "the server's own certificate is number \(index + 1) in the file and must be the first, before those of its authorities")
+                reason:
+                    "the server's own certificate is number \(index + 1) in the file and must be the first, before those of its authorities"
+            )
         case nil: throw CredentialError(part: .both, reason: "the key belongs to another certificate")
         }
     }

@@ -101,7 +101,10 @@ final class ChecksumTracker: @unchecked Sendable {
     /// unchanged.
     @inline(never)
     func reportIfDamage(_ status: Int32) -> Int32 {
-        guard status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INCOMPATIBLE || status == MDB_CURSOR_FULL else { return status }
+        guard
+            status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INCOMPATIBLE
+                || status == MDB_CURSOR_FULL
+        else { return status }
         hasSeenDamage.store(true, ordering: .sequentiallyConsistent)
         onDamage.withLock { $0 }?()
         return MDB_CORRUPTED

@@ -9,11 +9,13 @@ extension Environment {
         let name: String
         let isMirrored: Bool
 
-        /// - Parameter isMirrored: Keeps the checksum of each row in a second table, and compares every read with it. A row that is altered, lost
-        ///   or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a second lookup.
-        public init(name: String, isMirrored: Bool) { 
-        self.name = name
-        self.isMirrored = isMirrored }
+        /// - Parameter isMirrored: Keeps the checksum of each row in a second table, and compares every read with it. A
+        ///   row that is altered, lost or outdated then throws ``LMDBError/Code/corrupted``, at the cost of a second
+        ///   lookup.
+        public init(name: String, isMirrored: Bool) {
+            self.name = name
+            self.isMirrored = isMirrored
+        }
     }
 
     /// Opens tables whose checksums are stored with every commit, for ``FileReader`` to verify. Creates missing tables.
@@ -26,9 +28,10 @@ extension Environment {
             func open(_ name: String) throws(LMDBError) -> RawTable {
                 var database: MDB_dbi = 0
                 var status = mdb_dbi_open(transaction, name, 0, &database)
-                if status == MDB_NOTFOUND { 
-                status = mdb_dbi_open(transaction, name, UInt32(MDB_CREATE), &database)
-                isChanged = true }
+                if status == MDB_NOTFOUND {
+                    status = mdb_dbi_open(transaction, name, UInt32(MDB_CREATE), &database)
+                    isChanged = true
+                }
                 guard status == MDB_SUCCESS else { throw txn.fail(status, during: "table open") }
                 return RawTable(database: database, environmentID: id)
             }
@@ -45,11 +48,17 @@ extension Environment {
                 let mirror = request.isMirrored ? try open(StoredChecksums.mirror(of: request.name)) : nil
                 for (raw, name) in [(table, request.name), (mirror, StoredChecksums.mirror(of: request.name))] {
                     guard let raw else { continue }
-                    if stored?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) { isCurrent = false }
-                    let entry = ChecksumTracker.Table(name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
+                    if stored?.tables[name] == nil, try !table.isEmpty(in: txn) || !raw.isEmpty(in: txn) {
+                        isCurrent = false
+                    }
+                    let entry = ChecksumTracker.Table(
+                        name: Array(name.utf8), database: raw.database, isMirror: name != request.name)
                     opened.append((entry, stored?.tables[name] ?? TableChecksum()))
                 }
-                tables.append(RawTable(database: table.database, environmentID: id, ledger: .passUnretained(ledger), mirror: mirror?.database ?? 0))
+                tables.append(
+                    RawTable(
+                        database: table.database, environmentID: id, ledger: .passUnretained(ledger),
+                        mirror: mirror?.database ?? 0))
             }
             ledger.open(opened, storage: storage.database, isCurrent: isCurrent, isChanged: isChanged)
             checksummedTables = Array(zip(requests, tables))
@@ -121,7 +130,10 @@ extension Environment {
         // Two commits overwrite the snapshot's meta page, so a slow thread may have to take another snapshot.
         for _ in 0..<100 {
             let result = try read { txn -> Result? in
-                guard let reader = try FileReader(descriptor: dataFile, transactionID: UInt64(mdb_txn_id(txn.handle.pointer))) else { return nil }
+                guard
+                    let reader = try FileReader(
+                        descriptor: dataFile, transactionID: UInt64(mdb_txn_id(txn.handle.pointer)))
+                else { return nil }
                 return .some(try body(reader, txn))
             }
             if let result { return result }
@@ -132,8 +144,9 @@ extension Environment {
 
 extension RawTable {
     /// Unlike ``forEach(prefix:from:order:in:_:)``, it lets `visit` write to other tables.
-    fileprivate func forEachUnchecked(in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void) throws
-    {
+    fileprivate func forEachUnchecked(
+        in transaction: OpaquePointer, _ visit: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) throws -> Void
+    ) throws {
         var cursor: OpaquePointer?
         var status = mdb_cursor_open(transaction, database, &cursor)
         defer { mdb_cursor_close(cursor) }

@@ -13,10 +13,16 @@ extension RawTable {
     @usableFromInline
     func find(_ key: UnsafeRawBufferPointer, in transaction: OpaquePointer) -> Lookup {
         let found = Self.lookUp(key, in: transaction, database)
-        guard found.status == MDB_SUCCESS || found.status == MDB_NOTFOUND else { return Lookup(status: reportIfDamage(found.status), bytes: found.bytes) }
+        guard found.status == MDB_SUCCESS || found.status == MDB_NOTFOUND else {
+            return Lookup(status: reportIfDamage(found.status), bytes: found.bytes)
+        }
         guard let mirror = checkedMirror else { return found }
         let stored = Self.lookUp(key, in: transaction, mirror)
-        if stored.status == found.status, found.status == MDB_NOTFOUND || TableChecksum.matches(stored.bytes, key, found.bytes) { return found }
+        if stored.status == found.status,
+            found.status == MDB_NOTFOUND || TableChecksum.matches(stored.bytes, key, found.bytes)
+        {
+            return found
+        }
         return Lookup(status: reportIfDamage(MDB_CORRUPTED), bytes: found.bytes)
     }
 
@@ -39,7 +45,9 @@ extension RawTable {
                     mdb_cursor_put(cursor, &stored, &value, UInt32(exists ? MDB_RESERVE | MDB_CURRENT : MDB_RESERVE))
                 }
             }
-        guard status == MDB_SUCCESS else { throw txn.fail(reportIfDamage(status), during: isAppended ? "append" : "put") }
+        guard status == MDB_SUCCESS else {
+            throw txn.fail(reportIfDamage(status), during: isAppended ? "append" : "put")
+        }
         return (UnsafeMutableRawBufferPointer(start: value.mv_data, count: byteCount), old)
     }
 
@@ -54,7 +62,9 @@ extension RawTable {
     func deleteChecksummed(_ key: UnsafeRawBufferPointer, in txn: inout WriteTransaction) throws(LMDBError) -> Bool {
         guard Self.isKey(key) else { throw txn.fail(MDB_BAD_VALSIZE, during: "delete") }
         var old: UInt64?
-        let status = withCursor(at: key, in: txn, old: &old) { cursor, exists in exists ? mdb_cursor_del(cursor, 0) : MDB_SUCCESS }
+        let status = withCursor(at: key, in: txn, old: &old) { cursor, exists in
+            exists ? mdb_cursor_del(cursor, 0) : MDB_SUCCESS
+        }
         guard status == MDB_SUCCESS else { throw txn.fail(reportIfDamage(status), during: "delete") }
         if old != nil { try didChange(key, from: old, to: nil, in: &txn) }
         return old != nil
@@ -67,19 +77,25 @@ extension RawTable {
 
     /// Updates the table's checksum and its mirror.
     func didChange(
-        _ key: UnsafeRawBufferPointer, from old: UInt64?, to new: UInt64?, isAppended: Bool = false, in txn: inout WriteTransaction
+        _ key: UnsafeRawBufferPointer, from old: UInt64?, to new: UInt64?, isAppended: Bool = false,
+        in txn: inout WriteTransaction
     ) throws(LMDBError) {
         withTracker { $0.recordChange(key, in: database, from: old, to: new) }
         guard let mirrorTable else { return }
         guard let new else { return _ = try mirrorTable.deleteChecksummed(key, in: &txn) }
-        try withUnsafeBytes(of: new) { value throws(LMDBError) in try mirrorTable.putChecksummed(key, value, isAppended: isAppended, in: &txn) }
+        try withUnsafeBytes(of: new) { value throws(LMDBError) in
+            try mirrorTable.putChecksummed(key, value, isAppended: isAppended, in: &txn)
+        }
     }
 
-    var mirrorTable: RawTable? { mirror == 0 ? nil : RawTable(database: mirror, environmentID: environmentID, ledger: ledger) }
+    var mirrorTable: RawTable? {
+        mirror == 0 ? nil : RawTable(database: mirror, environmentID: environmentID, ledger: ledger)
+    }
 
     /// Positions a cursor at a key, so that reading the old row and changing it take one search.
     private func withCursor(
-        at key: UnsafeRawBufferPointer, in txn: borrowing WriteTransaction, old: inout UInt64?, _ body: (OpaquePointer, _ exists: Bool) -> Int32
+        at key: UnsafeRawBufferPointer, in txn: borrowing WriteTransaction, old: inout UInt64?,
+        _ body: (OpaquePointer, _ exists: Bool) -> Int32
     ) -> Int32 {
         var opened: OpaquePointer?
         let openStatus = mdb_cursor_open(pointer(in: txn.handle), database, &opened)

@@ -10,12 +10,14 @@ struct TableChecksum: Equatable, Sendable {
     ///   - old: The checksum of the row before, or nil for a new row.
     ///   - new: The checksum of the row afterwards, or nil for a deleted row.
     mutating func replace(_ old: UInt64?, with new: UInt64?) {
-        if let old { 
-        count = count &- 1
-        sum = sum &- old }
-        if let new { 
-        count = count &+ 1
-        sum = sum &+ new }
+        if let old {
+            count = count &- 1
+            sum = sum &- old
+        }
+        if let new {
+            count = count &+ 1
+            sum = sum &+ new
+        }
     }
 
     static func ofRow(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> UInt64 {
@@ -23,7 +25,9 @@ struct TableChecksum: Equatable, Sendable {
     }
 
     /// Whether `stored`, a value from a mirror table, is the checksum of the given row.
-    static func matches(_ stored: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+    static func matches(
+        _ stored: UnsafeRawBufferPointer, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
+    ) -> Bool {
         stored.count == MemoryLayout<UInt64>.size && stored.loadUnaligned(as: UInt64.self) == ofRow(key, value)
     }
 }
@@ -43,24 +47,30 @@ struct StoredChecksums: Equatable {
     var transactionID: UInt64
     var tables: [String: TableChecksum] = [:]
 
-    /// The prefix sorts mirrors away from their tables in LMDB's list of tables, so that one damaged entry cannot hide both.
+    /// The prefix sorts mirrors away from their tables in LMDB's list of tables, so that one damaged entry cannot hide
+    /// both.
     static func mirror(of table: String) -> String { "#" + table }
 
     static func isInternal(_ table: String) -> Bool { table == Self.table || table.hasPrefix("#") }
 
-    static func encode(transactionID: UInt64, _ tables: some Collection<(name: [UInt8], checksum: TableChecksum)>) -> [UInt8] {
+    static func encode(transactionID: UInt64, _ tables: some Collection<(name: [UInt8], checksum: TableChecksum)>)
+        -> [UInt8]
+    {
         var row = [UInt8](repeating: 0, count: tables.reduce(16) { $0 + 17 + $1.name.count })
         row.withUnsafeMutableBytes { bytes in
             bytes.storeBytes(of: transactionID, as: UInt64.self)
             var offset = 8
             for (name, checksum) in tables {
                 bytes[offset] = UInt8(name.count)
-                name.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: bytes[(offset + 1)...]).copyMemory(from: $0) }
+                name.withUnsafeBytes {
+                    UnsafeMutableRawBufferPointer(rebasing: bytes[(offset + 1)...]).copyMemory(from: $0)
+                }
                 offset += 17 + name.count
                 bytes.storeBytes(of: checksum.count, toByteOffset: offset - 16, as: UInt64.self)
                 bytes.storeBytes(of: checksum.sum, toByteOffset: offset - 8, as: UInt64.self)
             }
-            bytes.storeBytes(of: checksum(UnsafeRawBufferPointer(rebasing: bytes[..<offset])), toByteOffset: offset, as: UInt64.self)
+            bytes.storeBytes(
+                of: checksum(UnsafeRawBufferPointer(rebasing: bytes[..<offset])), toByteOffset: offset, as: UInt64.self)
         }
         return row
     }
@@ -69,7 +79,9 @@ struct StoredChecksums: Equatable {
     init?(decoding bytes: UnsafeRawBufferPointer) {
         func number(at offset: Int) -> UInt64 { bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self) }
         let end = bytes.count - 8
-        guard end >= 8, number(at: end) == Self.checksum(UnsafeRawBufferPointer(rebasing: bytes[..<end])) else { return nil }
+        guard end >= 8, number(at: end) == Self.checksum(UnsafeRawBufferPointer(rebasing: bytes[..<end])) else {
+            return nil
+        }
         transactionID = number(at: 0)
         var offset = 8
         while offset < end {
@@ -81,5 +93,7 @@ struct StoredChecksums: Equatable {
         }
     }
 
-    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt64 { row_checksum(nil, 0, bytes.baseAddress, bytes.count) }
+    private static func checksum(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+        row_checksum(nil, 0, bytes.baseAddress, bytes.count)
+    }
 }

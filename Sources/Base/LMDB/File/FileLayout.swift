@@ -62,7 +62,9 @@ enum FileLayout {
         /// - Returns: Nil if there is no meta page at that offset.
         init?(_ descriptor: Int32, at offset: Int) throws {
             var page = [UInt8](repeating: 0, count: Self.byteCount)
-            guard try page.withUnsafeMutableBytes({ try FileLayout.read(descriptor, into: $0, at: offset) }) else { return nil }
+            guard try page.withUnsafeMutableBytes({ try FileLayout.read(descriptor, into: $0, at: offset) }) else {
+                return nil
+            }
             guard let meta = page.withUnsafeBytes({ Meta($0) }) else { return nil }
             self = meta
         }
@@ -72,7 +74,8 @@ enum FileLayout {
                 bytes.loadUnaligned(fromByteOffset: pageHeaderByteCount + offset, as: type)
             }
             pageSize = Int(field(24, as: UInt32.self))
-            guard bytes.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == PageKind.meta.rawValue, field(0, as: UInt32.self) == 0xBEEF_C0DE,
+            guard bytes.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == PageKind.meta.rawValue,
+                field(0, as: UInt32.self) == 0xBEEF_C0DE,
                 field(4, as: UInt32.self) == 1, (512...32_768).contains(pageSize), pageSize.nonzeroBitCount == 1
             else { return nil }
             freePages = Tree(bytes, at: pageHeaderByteCount + 24)
@@ -89,7 +92,9 @@ enum FileLayout {
     }
 
     /// - Returns: False if the file ends before the buffer is full, or if the disk cannot read the sector.
-    static func read(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(LMDBError) -> Bool {
+    static func read(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(LMDBError)
+        -> Bool
+    {
         // Retry, since an I/O error may be a transient fault in the storage path.
         for attempt in 0..<4 {
             if attempt > 0 { usleep(250_000) }

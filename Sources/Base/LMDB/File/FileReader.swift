@@ -27,12 +27,15 @@ public final class FileReader {
     public convenience init?(directory: String) throws {
         guard let descriptor = try Self.open(directory) else { return nil }
         defer { close(descriptor) }
-        guard case (let first?, let second?) = try FileLayout.Meta.both(descriptor), first.pageSize == second.pageSize else {
+        guard case (let first?, let second?) = try FileLayout.Meta.both(descriptor), first.pageSize == second.pageSize
+        else {
             throw FileDamage("its header is unreadable")
         }
         let even = first.transactionID
         let odd = second.transactionID
-        guard even == 0 && odd == 0 || even % 2 == 0 && max(even, odd) - min(even, odd) == 1 else { throw FileDamage("its header is inconsistent") }
+        guard even == 0 && odd == 0 || even % 2 == 0 && max(even, odd) - min(even, odd) == 1 else {
+            throw FileDamage("its header is inconsistent")
+        }
         // Prefetch, since pages are read in tree order, which is slow unless they are cached.
         posix_fadvise(descriptor, 0, 0, POSIX_FADV_WILLNEED)
         try self.init(dup(descriptor), ownsDescriptor: true, meta: odd > even ? second : first, isStrict: true)
@@ -46,7 +49,9 @@ public final class FileReader {
         let readers = try [first, second].compactMap { $0 }.sorted { $0.transactionID > $1.transactionID }.map {
             try FileReader(dup(descriptor), ownsDescriptor: true, meta: $0, isStrict: false)
         }
-        guard let reader = readers.first(where: \.hasAllTables) ?? readers.first else { throw FileDamage("its header is unreadable") }
+        guard let reader = readers.first(where: \.hasAllTables) ?? readers.first else {
+            throw FileDamage("its header is unreadable")
+        }
         return reader
     }
 
@@ -56,7 +61,9 @@ public final class FileReader {
     convenience init?(descriptor: Int32, transactionID: UInt64) throws {
         // Read twice, since a read may overlap the write of a later commit.
         let metas = try FileLayout.Meta.both(descriptor)
-        guard try metas == FileLayout.Meta.both(descriptor), let first = metas.first, let second = metas.second else { return nil }
+        guard try metas == FileLayout.Meta.both(descriptor), let first = metas.first, let second = metas.second else {
+            return nil
+        }
         let meta = transactionID % 2 == 0 ? first : second
         guard meta.transactionID == transactionID else { return nil }
         try self.init(descriptor, ownsDescriptor: false, meta: meta, isStrict: true)
@@ -99,19 +106,24 @@ public final class FileReader {
     }
 
     /// The names of the non-empty tables, excluding the internal checksum tables.
-    public var nonEmptyTables: [String] { trees.filter { !$0.value.isEmpty && !StoredChecksums.isInternal($0.key) }.keys.sorted() }
+    public var nonEmptyTables: [String] {
+        trees.filter { !$0.value.isEmpty && !StoredChecksums.isInternal($0.key) }.keys.sorted()
+    }
 
     /// Whether the stored checksums were written by this commit.
     public var hasChecksums: Bool { stored?.transactionID == meta.transactionID }
 
     // MARK: Verifying
 
-    /// Reads every page that is in use. Checks the structure of every tree, the free list, and the rows of every table against its checksum.
+    /// Reads every page that is in use. Checks the structure of every tree, the free list, and the rows of every table
+    /// against its checksum.
     ///
     /// - Throws: ``FileDamage``, ``LMDBError``, or what ``didRead`` throws.
     public func verify() throws -> Verdict {
         let walk = try makeWalk()
-        try walk.walk(meta.catalog, .catalog, skip: { throw FileDamage("its list of tables is damaged: \($0)") }) { _, _ in }
+        try walk.walk(meta.catalog, .catalog, skip: { throw FileDamage("its list of tables is damaged: \($0)") }) {
+            _, _ in
+        }
         var found: [String: TableChecksum] = [:]
         for name in trees.keys.sorted() { found[name] = try read(name, with: walk) { _, _ in } }
         try verifyFreePages(with: walk)
@@ -133,7 +145,8 @@ public final class FileReader {
     private func read(_ table: String, with walk: TreeWalk, _ visit: TreeWalk.Visit) throws -> TableChecksum? {
         guard let tree = trees[table] else { return nil }
         var checksum = TableChecksum()
-        try walk.walk(tree, .table, skip: { throw FileDamage("\(Self.describe(table)) is damaged: \($0)") }) { key, value in
+        try walk.walk(tree, .table, skip: { throw FileDamage("\(Self.describe(table)) is damaged: \($0)") }) {
+            key, value in
             checksum.replace(nil, with: TableChecksum.ofRow(key, value))
             try visit(key, value)
         }
@@ -145,7 +158,9 @@ public final class FileReader {
         let damage = FileDamage("its list of free pages is damaged")
         var unwrittenCount: UInt64 = 0
         try walk.walk(meta.freePages, .freePages, skip: { _ in throw damage }) { key, list in
-            guard key.count == 8, list.count >= 8, list.loadUnaligned(as: UInt64.self) < list.count / 8 else { throw damage }
+            guard key.count == 8, list.count >= 8, list.loadUnaligned(as: UInt64.self) < list.count / 8 else {
+                throw damage
+            }
             for index in 0..<list.loadUnaligned(as: Int.self) {
                 let page = list.loadUnaligned(fromByteOffset: 8 + 8 * index, as: UInt64.self)
                 guard walk.claim(page, isFree: true) else { throw damage }
@@ -154,7 +169,9 @@ public final class FileReader {
         }
         // Some LMDB versions leak a few pages. That is harmless, but a far higher `lastPage` makes the file too large
         // to map.
-        guard meta.lastPage < walk.filePageCount + unwrittenCount + 1_024 else { throw FileDamage("it is shorter than its header says") }
+        guard meta.lastPage < walk.filePageCount + unwrittenCount + 1_024 else {
+            throw FileDamage("it is shorter than its header says")
+        }
     }
 
     private static func mismatch(in table: String) -> FileDamage {
@@ -162,7 +179,9 @@ public final class FileReader {
     }
 
     private static func describe(_ table: String) -> String {
-        table.hasPrefix("#") ? "the index of checksums for \(String(table.dropFirst()).debugDescription)" : "the table \(table.debugDescription)"
+        table.hasPrefix("#")
+            ? "the index of checksums for \(String(table.dropFirst()).debugDescription)"
+            : "the table \(table.debugDescription)"
     }
 
     // MARK: Salvaging
@@ -171,7 +190,9 @@ public final class FileReader {
     ///
     /// - Parameter skip: Called, in order, at each position where rows may be missing.
     /// - Returns: Whether the rows match the table's checksum; nil if the file has none.
-    public func salvageRows(of table: String, skip: () -> Void, _ visit: (_ key: RawSpan, _ value: RawSpan) throws -> Void) throws -> Bool? {
+    public func salvageRows(
+        of table: String, skip: () -> Void, _ visit: (_ key: RawSpan, _ value: RawSpan) throws -> Void
+    ) throws -> Bool? {
         var checksum = TableChecksum()
         if let tree = trees[table] {
             try makeWalk().walk(tree, .table, skip: { _ in skip() }) { key, value in
@@ -191,11 +212,15 @@ public final class FileReader {
         guard stored?.tables[name] != nil else { return nil }
         var rows: [[UInt8]: UInt64] = [:]
         let isIntact = try salvageRows(of: name, skip: {}) { key, value in
-            if value.byteCount == 8 { rows[[UInt8](key.unsafeBytes)] = value.unsafeBytes.loadUnaligned(as: UInt64.self) }
+            if value.byteCount == 8 {
+                rows[[UInt8](key.unsafeBytes)] = value.unsafeBytes.loadUnaligned(as: UInt64.self)
+            }
         }
         return isIntact == true ? rows : nil
     }
 
     /// The checksum that ``mirror(of:)`` returns for an intact row.
-    public static func checksum(key: RawSpan, value: RawSpan) -> UInt64 { TableChecksum.ofRow(key.unsafeBytes, value.unsafeBytes) }
+    public static func checksum(key: RawSpan, value: RawSpan) -> UInt64 {
+        TableChecksum.ofRow(key.unsafeBytes, value.unsafeBytes)
+    }
 }

@@ -64,7 +64,9 @@ final class TreeWalk {
             guard (1...FileLayout.depthMax).contains(tree.depth) else { return try skip("its depth is wrong") }
             try walk(page: tree.root, level: tree.depth, from: nil, below: nil, skip, visit)
         }
-        if rowCount != tree.rowCount || tree.isEmpty && tree.depth != 0 { try skip("it has \(rowCount) of \(tree.rowCount) rows") }
+        if rowCount != tree.rowCount || tree.isEmpty && tree.depth != 0 {
+            try skip("it has \(rowCount) of \(tree.rowCount) rows")
+        }
     }
 
     /// - Returns: False if the page does not exist or was already claimed.
@@ -77,17 +79,23 @@ final class TreeWalk {
         return visited[word] & bit == 0
     }
 
-    private func walk(page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void, _ visit: Visit)
+    private func walk(
+        page number: UInt64, level: Int, from lower: Bytes?, below upper: Bytes?, _ skip: (String) throws -> Void,
+        _ visit: Visit
+    )
         throws
     {
-        let space = UnsafeMutableRawBufferPointer(rebasing: pages[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
+        let space = UnsafeMutableRawBufferPointer(
+            rebasing: pages[(level * meta.pageSize)..<((level + 1) * meta.pageSize)])
         guard claim(number), try read(page: number, as: level > 1 ? .branch : .leaf, into: space) else {
             return try skip("page \(number) is unreadable")
         }
         let page = Bytes(space)
         let offsetsEnd = Int(page.loadUnaligned(fromByteOffset: 12, as: UInt16.self))
         let nodesStart = Int(page.loadUnaligned(fromByteOffset: 14, as: UInt16.self))
-        guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart, nodesStart <= page.count else {
+        guard offsetsEnd > FileLayout.pageHeaderByteCount, offsetsEnd % 2 == 0, offsetsEnd <= nodesStart,
+            nodesStart <= page.count
+        else {
             return try skip("page \(number) is unreadable")
         }
         let count = (offsetsEnd - FileLayout.pageHeaderByteCount) / 2
@@ -109,8 +117,10 @@ final class TreeWalk {
             if level == 1 {
                 if try !visitRow(node, visit) { try skip("a row of page \(number) is unreadable") }
             } else {
-                let next = index + 1 < count ? self.node(index + 1, of: page, from: nodesStart, isLeaf: false)?.key : upper
-                try walk(page: node.number, level: level - 1, from: index == 0 ? lower : node.key, below: next, skip, visit)
+                let next =
+                    index + 1 < count ? self.node(index + 1, of: page, from: nodesStart, isLeaf: false)?.key : upper
+                try walk(
+                    page: node.number, level: level - 1, from: index == 0 ? lower : node.key, below: next, skip, visit)
             }
         }
         // LMDB keeps a page's nodes contiguous, and relies on these sizes when it moves them during a write.
@@ -126,8 +136,12 @@ final class TreeWalk {
         let keyEnd = keyStart + Int(field(offset + 6))
         let number = UInt64(field(offset)) | UInt64(field(offset + 2)) << 16 | (isLeaf ? 0 : UInt64(flags) << 32)
         let end = keyEnd + (!isLeaf ? 0 : flags & FileLayout.overflowFlag != 0 ? 8 : Int(number))
-        guard end <= page.count, keyEnd - keyStart <= RawTable.keyByteCountMax, keyEnd > keyStart || !isLeaf else { return nil }
-        return Node(key: Bytes(rebasing: page[keyStart..<keyEnd]), flags: flags, number: number, content: Bytes(rebasing: page[keyEnd..<end]))
+        guard end <= page.count, keyEnd - keyStart <= RawTable.keyByteCountMax, keyEnd > keyStart || !isLeaf else {
+            return nil
+        }
+        return Node(
+            key: Bytes(rebasing: page[keyStart..<keyEnd]), flags: flags, number: number,
+            content: Bytes(rebasing: page[keyEnd..<end]))
     }
 
     /// - Returns: False if the row cannot be read.
@@ -144,26 +158,34 @@ final class TreeWalk {
         let header = UnsafeMutableRawBufferPointer(rebasing: pages[..<FileLayout.pageHeaderByteCount])
         guard first < filePageCount, try read(page: first, as: .overflow, into: header) else { return false }
         let pageCount = UInt64(header.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
-        guard end <= Int(pageCount) * meta.pageSize, (first..<first + pageCount).allSatisfy({ claim($0) }) else { return false }
+        guard end <= Int(pageCount) * meta.pageSize, (first..<first + pageCount).allSatisfy({ claim($0) }) else {
+            return false
+        }
         if overflow.count < end { overflow = Array(repeating: 0, count: end) }
         var buffer = exchange(&overflow, with: [])
         defer { overflow = buffer }
         return try buffer.withUnsafeMutableBytes { space in
-            guard try read(page: first, as: .overflow, into: UnsafeMutableRawBufferPointer(rebasing: space[..<end])) else { return false }
+            guard try read(page: first, as: .overflow, into: UnsafeMutableRawBufferPointer(rebasing: space[..<end]))
+            else { return false }
             rowCount += 1
             try visit(node.key, Bytes(rebasing: space[FileLayout.pageHeaderByteCount..<end]))
             return true
         }
     }
 
-    private func read(page number: UInt64, as kind: FileLayout.PageKind, into space: UnsafeMutableRawBufferPointer) throws -> Bool {
+    private func read(page number: UInt64, as kind: FileLayout.PageKind, into space: UnsafeMutableRawBufferPointer)
+        throws -> Bool
+    {
         guard try FileLayout.read(descriptor, into: space, at: Int(number) * meta.pageSize) else { return false }
         try didRead(space.count)
-        return space.loadUnaligned(as: UInt64.self) == number && space.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == kind.rawValue
+        return space.loadUnaligned(as: UInt64.self) == number
+            && space.loadUnaligned(fromByteOffset: 10, as: UInt16.self) == kind.rawValue
     }
 
     private func precedes(_ a: Bytes, _ b: Bytes) -> Bool {
-        if kind == .freePages { return a.count == 8 && b.count == 8 && a.loadUnaligned(as: UInt64.self) < b.loadUnaligned(as: UInt64.self) }
+        if kind == .freePages {
+            return a.count == 8 && b.count == 8 && a.loadUnaligned(as: UInt64.self) < b.loadUnaligned(as: UInt64.self)
+        }
         guard let first = a.baseAddress, let second = b.baseAddress else { return false }
         let order = memcmp(first, second, min(a.count, b.count))
         return order < 0 || order == 0 && a.count < b.count

@@ -3,7 +3,8 @@ internal import AuditRecords
 extension AuditFields {
     private static let lookupPrefixes = ["Describe", "List", "Lookup", "Search", "Simulate", "Validate"]
     private static let otherLookups: Set = [
-        "ExplainAccess", "GetCallerIdentity", "GetClusterStatus", "GetKeyPolicy", "GetKeyRotationStatus", "GetResourcePolicy", "GetSecretUsage",
+        "ExplainAccess", "GetCallerIdentity", "GetClusterStatus", "GetKeyPolicy", "GetKeyRotationStatus",
+        "GetResourcePolicy", "GetSecretUsage",
         "GetStatus",
     ]
 
@@ -13,8 +14,10 @@ extension AuditFields {
     /// claim to be a browser, though, so the rule also requires that the call succeeded, changed nothing and returned
     /// no secret value. Lambda is excluded because its lists include functions' environment variables.
     var isConsoleLookup: Bool {
-        guard self[.userAgent]?.hasPrefix("Mozilla/") == true, has(.sessionStart), let service = self[.service], let action = self[.action],
-            self[.kind] == AuditKind.read.rawValue, all(.outcome) == [AuditOutcome.ok.rawValue], !has(.versionRead), service != "lambda"
+        guard self[.userAgent]?.hasPrefix("Mozilla/") == true, has(.sessionStart), let service = self[.service],
+            let action = self[.action],
+            self[.kind] == AuditKind.read.rawValue, all(.outcome) == [AuditOutcome.ok.rawValue], !has(.versionRead),
+            service != "lambda"
         else { return false }
         return Self.lookupPrefixes.contains(where: action.hasPrefix) || Self.otherLookups.contains(action)
             || service == "iam" && action.hasPrefix("Get")

@@ -3,8 +3,10 @@ internal import API
 extension Service {
     /// CloudTrail, of which only the event history is implemented.
     static let cloudTrail = Service(
-        name: "cloudtrail", format: .json(targetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101."), operations: [LookupEvents.self],
-        writes: .afterBarrier, recorded: RecordedParameters("AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
+        name: "cloudtrail", format: .json(targetPrefix: "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101."),
+        operations: [LookupEvents.self],
+        writes: .afterBarrier,
+        recorded: RecordedParameters("AttributeKey AttributeValue EndTime LookupAttributes MaxResults StartTime"),
         secretMembers: [], components: [], alternateTargetPrefix: "CloudTrail_20131101.")
 }
 
@@ -18,5 +20,7 @@ enum CloudTrailCode: String {
 }
 
 extension APIError.Code {
-    static func cloudTrail(_ code: CloudTrailCode) -> Self { .service(ServiceErrorCode(service: "cloudtrail", name: code.rawValue, status: 400)) }
+    static func cloudTrail(_ code: CloudTrailCode) -> Self {
+        .service(ServiceErrorCode(service: "cloudtrail", name: code.rawValue, status: 400))
+    }
 }

@@ -11,7 +11,8 @@ extension CloudTrailEvent {
             bridgeEvent(type, number, from: "aws.secretsmanager", in: secret.account, about: arns, detail: detail)
         }
         if kind == .act { return [event("AWS Service Event via CloudTrail", 0, about: []) { write(to: &$0) }] }
-        return fields.all(.label).filter { $0 != "AWSPENDING" && $0 != "AWSPREVIOUS" }.enumerated().map { number, label in
+        return fields.all(.label).filter { $0 != "AWSPENDING" && $0 != "AWSPREVIOUS" }.enumerated().map {
+            number, label in
             event("Secret Label Updated", number, about: [secret.arn]) {
                 $0.member("name", ifAny: fields[.secret])
                 $0.member("labelUpdated", label)
@@ -22,11 +23,13 @@ extension CloudTrailEvent {
 
     /// - Parameter number: Gives each event of the same record a distinct ID.
     func bridgeEvent(
-        _ type: String, _ number: Int, from source: String, in account: String, about arns: [String], detail: (inout JSONWriter) -> Void
+        _ type: String, _ number: Int, from source: String, in account: String, about arns: [String],
+        detail: (inout JSONWriter) -> Void
     ) -> String {
         JSONWriter.text { json in
             json.member("version", "0")
-            json.member("id", AuditID(high: entry.head.link.high, low: entry.head.link.low &+ UInt64(number + 1)).description)
+            json.member(
+                "id", AuditID(high: entry.head.link.high, low: entry.head.link.low &+ UInt64(number + 1)).description)
             json.member("detail-type", type)
             json.member("source", source)
             json.member("account", account)

@@ -6,12 +6,17 @@ extension CloudTrailEvent {
     var parameterEvents: [String] {
         let parameters = resources.filter { $0.type == "AWS::SSM::Parameter" }
         guard fields[.errorCode] == nil, let first = parameters.first else { return [] }
-        func detailValues(_ name: String) -> [String] { fields.all(.detail).filter { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) } }
+        func detailValues(_ name: String) -> [String] {
+            fields.all(.detail).filter { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
+        }
         /// Finds the detail value that starts with `word`, and returns the text after that word.
         func detail(_ name: String, of word: String) -> String? {
             detailValues(name).first { $0.hasPrefix(word + " ") }.map { String($0.dropFirst(word.count + 1)) }
         }
-        func change(_ number: Int, _ arn: String, _ operation: String, type: String?, more: (inout JSONWriter) -> Void = { _ in }) -> String {
+        func change(
+            _ number: Int, _ arn: String, _ operation: String, type: String?,
+            more: (inout JSONWriter) -> Void = { _ in }
+        ) -> String {
             bridgeEvent("Parameter Store Change", number, from: "aws.ssm", in: first.account, about: [arn]) { json in
                 json.member("name", Self.name(ofParameter: arn))
                 json.member("type", ifAny: type)
@@ -21,13 +26,16 @@ extension CloudTrailEvent {
         }
         let type = detailValues("type").first
         if kind == .act {
-            let action = bridgeEvent("Parameter Store Policy Action", 0, from: "aws.ssm", in: first.account, about: [first.arn]) { json in
+            let action = bridgeEvent(
+                "Parameter Store Policy Action", 0, from: "aws.ssm", in: first.account, about: [first.arn]
+            ) { json in
                 json.member("parameter-name", Self.name(ofParameter: first.arn))
                 json.member("parameter-type", ifAny: type)
                 json.member("policy-type", ifAny: detailValues("policyType").first)
                 json.member("policy-content", ifAny: detailValues("policy").first)
             }
-            return detailValues("policyType") == ["Expiration"] ? [action, change(1, first.arn, "Delete", type: type)] : [action]
+            return detailValues("policyType") == ["Expiration"]
+                ? [action, change(1, first.arn, "Delete", type: type)] : [action]
         }
         if let operation = detailValues("operation").first { return [change(0, first.arn, operation, type: type)] }
         let labelled = fields.all(.label).enumerated().map { number, label in
@@ -38,7 +46,9 @@ extension CloudTrailEvent {
             }
         }
         let deleted = parameters.enumerated().compactMap { number, parameter in
-            detail("deleted", of: Self.name(ofParameter: parameter.arn)).map { change(number, parameter.arn, "Delete", type: $0) }
+            detail("deleted", of: Self.name(ofParameter: parameter.arn)).map {
+                change(number, parameter.arn, "Delete", type: $0)
+            }
         }
         return labelled + deleted
     }

@@ -12,9 +12,10 @@ package struct CloudTrailEvent: Sendable {
     /// The account that is looking up the event; nil for operators, who see everything.
     var viewer: String?
 
-    package init(_ entry: AuditEntry, region: String) { 
-    self.entry = entry
-    self.region = region }
+    package init(_ entry: AuditEntry, region: String) {
+        self.entry = entry
+        self.region = region
+    }
 
     package var fields: AuditFields { entry.record.fields }
     package var name: String { fields[.action] ?? "" }
@@ -36,15 +37,19 @@ package struct CloudTrailEvent: Sendable {
     }
 
     private static let types = [
-        "secret": "AWS::SecretsManager::Secret", "function": "AWS::Lambda::Function", "parameter": "AWS::SSM::Parameter", "user": "AWS::IAM::User",
-        "role": "AWS::IAM::Role", "group": "AWS::IAM::Group", "policy": "AWS::IAM::Policy", "instance-profile": "AWS::IAM::InstanceProfile",
+        "secret": "AWS::SecretsManager::Secret", "function": "AWS::Lambda::Function",
+        "parameter": "AWS::SSM::Parameter", "user": "AWS::IAM::User",
+        "role": "AWS::IAM::Role", "group": "AWS::IAM::Group", "policy": "AWS::IAM::Policy",
+        "instance-profile": "AWS::IAM::InstanceProfile",
         "oidc-provider": "AWS::IAM::OIDCProvider", "key": "AWS::KMS::Key", "alias": "AWS::KMS::Alias",
     ]
 
     /// The record's details, sorted by name. Multiple values of one name are joined.
     package var details: [(name: String, value: String)] {
         Dictionary(grouping: fields.all(.detail)) { String($0.unicodeScalars.prefix { $0 != "=" }) }
-            .map { name, texts in (name, texts.map { String($0.unicodeScalars.dropFirst(name.count + 1)) }.joined(separator: ", ")) }.sorted(by: <)
+            .map { name, texts in
+                (name, texts.map { String($0.unicodeScalars.dropFirst(name.count + 1)) }.joined(separator: ", "))
+            }.sorted(by: <)
     }
 
     func write(to json: inout JSONWriter) {
@@ -97,8 +102,12 @@ package struct CloudTrailEvent: Sendable {
         if kind == .act { json.member("invokedBy", source) }
         json.member("arn", ifAny: fields[.caller])
         json.member("accessKeyId", ifAny: fields[.accessKey])
-        if ["IAMUser", "WebIdentityUser", "Operator"].contains(type) { json.member("userName", ifAny: fields[.callerName]) }
-        guard let start = fields[.sessionStart].flatMap({ Int64($0) }) else { return json.member("identityProvider", ifAny: fields[.provider]) }
+        if ["IAMUser", "WebIdentityUser", "Operator"].contains(type) {
+            json.member("userName", ifAny: fields[.callerName])
+        }
+        guard let start = fields[.sessionStart].flatMap({ Int64($0) }) else {
+            return json.member("identityProvider", ifAny: fields[.provider])
+        }
         json.object("sessionContext") { json in
             if let role = fields[.role] {
                 json.object("sessionIssuer") {
@@ -109,8 +118,12 @@ package struct CloudTrailEvent: Sendable {
                     $0.member("userName", ifAny: role.split(separator: "/").last.map(String.init))
                 }
             }
-            if let provider = fields[.provider] { json.object("webIdFederationData") { $0.member("federatedProvider", provider) } }
-            json.member("attributes", ["creationDate": Self.text(ofSecond: start), "mfaAuthenticated": fields[.secondFactor] ?? "false"])
+            if let provider = fields[.provider] {
+                json.object("webIdFederationData") { $0.member("federatedProvider", provider) }
+            }
+            json.member(
+                "attributes",
+                ["creationDate": Self.text(ofSecond: start), "mfaAuthenticated": fields[.secondFactor] ?? "false"])
             json.member("sourceIdentity", ifAny: fields[.sourceIdentity])
         }
     }
@@ -123,8 +136,12 @@ package struct CloudTrailEvent: Sendable {
                 // Only a runner receives several keys. Otherwise, several keys mean that the call was retried, and the
                 // last key is the valid one.
                 let issued = name == "ReceiveInvocations" ? keys[...] : keys.suffix(1)
-                $0.member(holders.isEmpty ? "accessKey" : "credentials", ["accessKeyId": issued.joined(separator: ", ")])
-                if !holders.isEmpty { $0.member(name.hasPrefix("Get") ? "user" : "assumedRoleUser", ["arn": holders.joined(separator: ", ")]) }
+                $0.member(
+                    holders.isEmpty ? "accessKey" : "credentials", ["accessKeyId": issued.joined(separator: ", ")])
+                if !holders.isEmpty {
+                    $0.member(
+                        name.hasPrefix("Get") ? "user" : "assumedRoleUser", ["arn": holders.joined(separator: ", ")])
+                }
                 if name == "AssumeRoleWithWebIdentity" { writeWebIdentity(to: &$0) }
             }
         }
@@ -140,20 +157,29 @@ package struct CloudTrailEvent: Sendable {
 
     /// A web identity's caller ID has the form `provider:audience:subject`.
     private func writeWebIdentity(to json: inout JSONWriter) {
-        guard let provider = fields[.provider], let subject = fields[.callerName], let id = fields[.callerID] else { return }
+        guard let provider = fields[.provider], let subject = fields[.callerName], let id = fields[.callerID] else {
+            return
+        }
         json.member("subjectFromWebIdentityToken", subject)
         json.member("provider", provider)
-        json.member("audience", String(decoding: id.utf8.dropFirst(provider.utf8.count + 1).dropLast(subject.utf8.count + 1), as: UTF8.self))
+        json.member(
+            "audience",
+            String(decoding: id.utf8.dropFirst(provider.utf8.count + 1).dropLast(subject.utf8.count + 1), as: UTF8.self)
+        )
     }
 
     private func writeAdditionalEventData(to json: inout JSONWriter) {
-        if fields.has(.denied) { json.array("denied", resources.map(\.arn).filter(fields.all(.denied).contains)) { $0.string($1) } }
+        if fields.has(.denied) {
+            json.array("denied", resources.map(\.arn).filter(fields.all(.denied).contains)) { $0.string($1) }
+        }
         if isCrossAccount { return }
         for (name, value) in details {
             json.name(name)
             json.string(value)
         }
-        if kind == .act, fields[.service] != "kms", fields[.service] != "ssm" { json.member("SecretId", ifAny: fields[.resource]) }
+        if kind == .act, fields[.service] != "kms", fields[.service] != "ssm" {
+            json.member("SecretId", ifAny: fields[.resource])
+        }
         if fields.has(.versionRead) { json.array("versionsRead", fields.all(.versionRead)) { $0.string($1) } }
         if fields.has(.key) { json.array("keysUsed", fields.all(.key)) { $0.string($1) } }
     }
@@ -163,6 +189,7 @@ package struct CloudTrailEvent: Sendable {
         func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
         let date = CivilDate(daysSince1970: second / 86_400)
         let rest = Int(second % 86_400)
-        return "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(rest / 3_600)):\(twoDigits(rest / 60 % 60)):\(twoDigits(rest % 60))Z"
+        return
+            "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(twoDigits(rest / 3_600)):\(twoDigits(rest / 60 % 60)):\(twoDigits(rest % 60))Z"
     }
 }

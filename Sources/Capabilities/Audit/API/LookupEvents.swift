@@ -63,11 +63,17 @@ enum LookupEvents: Operation {
         guard let recorder = call.services.recorder, !recorder.trail.isUnused else {
             throw APIError(.cloudTrail(.unsupported), "This node keeps no audit trail.")
         }
-        guard input.maxResults ?? 1 > 0 else { throw APIError(.cloudTrail(.invalidMaxResults), "MaxResults must be at least 1.") }
-        guard input.category ?? "insight" == "insight" else { throw APIError(.cloudTrail(.invalidCategory), "Invalid event category specified.") }
+        guard input.maxResults ?? 1 > 0 else {
+            throw APIError(.cloudTrail(.invalidMaxResults), "MaxResults must be at least 1.")
+        }
+        guard input.category ?? "insight" == "insight" else {
+            throw APIError(.cloudTrail(.invalidCategory), "Invalid event category specified.")
+        }
         let query = try query(input, call)
         guard input.category == nil else { return .now(Output()) }
-        let scope = call.pageScope([input.attribute?.key ?? "", input.attribute?.value ?? "", "\(query.since)", "\(query.until)"])
+        let scope = call.pageScope([
+            input.attribute?.key ?? "", input.attribute?.value ?? "", "\(query.since)", "\(query.until)",
+        ])
         let positions = try positions(in: input.nextToken, scope, call)
         let limit = min(input.maxResults.map { Int($0) } ?? eventsMax, eventsMax)
         let output = call.eventLoop.makeFutureWithTask {
@@ -93,7 +99,9 @@ enum LookupEvents: Operation {
         if let start = input.start { query.since = start * 1_000 }
         if let end = input.end { query.until = end * 1_000 + 999 }
         // The message is AWS's, although it reads the wrong way round.
-        guard query.since <= query.until else { throw APIError(.cloudTrail(.invalidTimeRange), "The start time precedes the end time.") }
+        guard query.since <= query.until else {
+            throw APIError(.cloudTrail(.invalidTimeRange), "The start time precedes the end time.")
+        }
         guard let key = input.attribute?.key, let value = input.attribute?.value else { return query }
         switch key {
         case "EventId": query.link = AuditID(value) ?? ChainHead.empty.link
@@ -105,13 +113,16 @@ enum LookupEvents: Operation {
         case "ResourceName" where !value.contains(":") && (value.hasPrefix("/") || !value.contains("/")):
             let scope = call.services.scope
             let name = value.trimmingPrefix("/")
-            query.require(value, "arn:\(scope.partition):ssm:\(scope.region):\(call.account.description):parameter/\(name)", in: .secret, .resource)
+            query.require(
+                value, "arn:\(scope.partition):ssm:\(scope.region):\(call.account.description):parameter/\(name)",
+                in: .secret, .resource)
         case "ResourceName": query.require(resource: value)
         // A Conclave extension: finds the calls that wrote a given version of a secret.
         case "VersionId": query.require(value, in: .versionWritten)
         case "ResourceType": query.field = .resource
         case "ReadOnly" where value == "true": query.require(AuditKind.read.rawValue, in: .kind)
-        case "ReadOnly" where value == "false": query.require(AuditKind.write.rawValue, AuditKind.act.rawValue, in: .kind)
+        case "ReadOnly" where value == "false":
+            query.require(AuditKind.write.rawValue, AuditKind.act.rawValue, in: .kind)
         case "ReadOnly": throw APIError(.cloudTrail(.invalidAttributes), "Lookup attribute key is invalid.")
         default: throw APIError(.cloudTrail(.invalidAttributes), "Lookup attribute key cannot be null or empty.")
         }
@@ -127,13 +138,17 @@ enum LookupEvents: Operation {
         return call.services.pageTokens.token(cursor: cursor, scope, now: call.now)
     }
 
-    private static func positions(in token: String?, _ scope: PageTokens.Scope, _ call: Call) throws(APIError) -> [UInt64: UInt64] {
+    private static func positions(in token: String?, _ scope: PageTokens.Scope, _ call: Call) throws(APIError)
+        -> [UInt64: UInt64]
+    {
         guard let token else { return [:] }
         do {
             let cursor = try call.services.pageTokens.cursor(in: token, scope, now: call.now)
             return try ByteReader.decode(cursor.span.bytes) { reader throws(DecodingFailure) in
                 var positions: [UInt64: UInt64] = [:]
-                while !reader.isAtEnd, case let node = try reader.number(UInt64.self) { positions[node] = try reader.number(UInt64.self) }
+                while !reader.isAtEnd, case let node = try reader.number(UInt64.self) {
+                    positions[node] = try reader.number(UInt64.self)
+                }
                 return positions
             }
         } catch {
@@ -147,7 +162,9 @@ extension AuditQuery {
     ///   name and account.
     package mutating func require(resource text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count == 7, parts[5] == "secret" else { return require(text, in: parts.count > 1 ? .resource : .secret) }
+        guard parts.count == 7, parts[5] == "secret" else {
+            return require(text, in: parts.count > 1 ? .resource : .secret)
+        }
         let suffixCount = parts[6].dropLast(6).hasSuffix("-") ? 7 : 0
         require(String(parts[6]), String(parts[6].dropLast(suffixCount)), in: .secret)
         require(String(parts[4]), in: .account)
@@ -162,7 +179,9 @@ extension CloudTrailEvent {
         case "EventSource": source == attribute.value
         case "Username", "AccessKeyId": !isCrossAccount
         case "ResourceType": resources.contains { $0.type == attribute.value }
-        case "ResourceName": !isCrossAccount || resources.contains { $0.arn.contains(attribute.value) || attribute.value.hasPrefix($0.arn) }
+        case "ResourceName":
+            !isCrossAccount
+                || resources.contains { $0.arn.contains(attribute.value) || attribute.value.hasPrefix($0.arn) }
         default: true
         }
     }
@@ -192,7 +211,9 @@ private struct EpochSecondsShape: Shape {
     var placeholder: Int64 { 0 }
 
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> Int64? {
-        if case .number(let number) = value, let seconds = Double(number.text) { return Int64(min(max(seconds, 0), 1e12)) }
+        if case .number(let number) = value, let seconds = Double(number.text) {
+            return Int64(min(max(seconds, 0), 1e12))
+        }
         problems.wrongType(TypeMismatch.scalar(value, as: "a Timestamp"))
         return nil
     }

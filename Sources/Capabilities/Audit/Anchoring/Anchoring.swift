@@ -18,18 +18,22 @@ struct Anchoring: Sendable {
     /// Pending records that are already in the trail, but not yet cleared from the state.
     private var clearable: Set<PendingAuditRecords.Key> = []
 
-    init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) { 
-    self.trail = trail
-    self.member = member
-    self.store = store }
+    init(_ trail: Trail, _ member: ClusterMember, _ store: StateStore) {
+        self.trail = trail
+        self.member = member
+        self.store = store
+    }
 
     /// - Returns: The range of records found to be lost, and whether more pending records are waiting.
     mutating func step() async throws -> (loss: ClosedRange<UInt64>?, hasMore: Bool) {
         let own = member.node.id
         let receipts = trail.receipts.take()
-        if member.node.board.featureLevel >= .v0_8 { clearable.formUnion(receipts.map { PendingAuditRecords.Key(node: own, request: $0) }) }
+        if member.node.board.featureLevel >= .v0_8 {
+            clearable.formUnion(receipts.map { PendingAuditRecords.Key(node: own, request: $0) })
+        }
         // The leader also writes the pending records of permanently removed nodes.
-        let removedNodes = member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
+        let removedNodes =
+            member.node.board.facts.role == .leader ? try store.nodes().filter { $0.state != .active }.map(\.id) : []
         for node in [own] + removedNodes where !trail.isFailing { try await writePendingRecords(for: node) }
         var confirmedHead = try await trail.receipts.beginAnchor()
         defer { trail.receipts.endAnchor(at: confirmedHead) }
@@ -41,7 +45,9 @@ struct Anchoring: Sendable {
         let keys = Array(clearable.prefix(AnchorTrail.clearedMax))
         guard head != anchored || !keys.isEmpty else { return (nil, false) }
         confirmedHead = nil
-        guard try await member.change(.anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, cleared: keys))) == .done
+        guard
+            try await member.change(
+                .anchorTrail(AnchorTrail(of: own, from: former, to: head, loss: loss, cleared: keys))) == .done
         else { return (nil, false) }
         anchored = head
         confirmedHead = head
@@ -65,7 +71,8 @@ struct Anchoring: Sendable {
         let pendingEntries = try store.pendingAuditRecords(of: node, limit: AnchorTrail.clearedMax)
             .filter { !clearable.contains($0.key) && !($0.key.isCallKey && progress(of: $0, isOwn: isOwn) == .recent) }
         guard let start = pendingEntries.map(\.recordCount).min() else { return ([], []) }
-        let requests = pendingEntries.compactMap(\.call?.request) + pendingEntries.flatMap(\.systemEvents).map(\.request)
+        let requests =
+            pendingEntries.compactMap(\.call?.request) + pendingEntries.flatMap(\.systemEvents).map(\.request)
         // Has an entry for each request that is already in the trail; the value says whether its outcome is known.
         var hasKnownOutcome = isOwn ? try trail.find(Set(requests), after: start) : [:]
         var keys = [PendingAuditRecords.Key]()

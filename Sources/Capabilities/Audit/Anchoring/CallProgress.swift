@@ -17,7 +17,10 @@ enum CallProgress {
     /// - Parameter recordCount: The trail's length when the change was proposed.
     /// - Parameter opening: See ``Trail/atStartup``.
     /// - Parameter hasMissed: Whether this process has failed to write a record.
-    init(of call: AuditRecord, after recordCount: UInt64, opening: (count: UInt64, time: Int64), hasMissed: Bool, now: Int64) {
+    init(
+        of call: AuditRecord, after recordCount: UInt64, opening: (count: UInt64, time: Int64), hasMissed: Bool,
+        now: Int64
+    ) {
         // Check both: the count still works after the clock was set back, and the time still works while no record can
         // be written.
         let isFromThisProcess = recordCount > opening.count || call.time >= opening.time

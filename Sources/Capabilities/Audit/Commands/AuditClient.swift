@@ -31,8 +31,10 @@ package struct AuditClient: ClusterTrails {
 
     /// Connects over the admin socket, and records the command in the audit trail.
     init(socket node: AdminClient, command: String) async throws {
-        let setting = try? JSONText.value(TrailSetting.self, from: try node.sendRequest(TrailSetting.Request.trailSetting))
-        let overview = try JSONDecoder().decode(AuditOverview.self, from: try await Self.json(.overview(command: command), .socket(node)))
+        let setting = try? JSONText.value(
+            TrailSetting.self, from: try node.sendRequest(TrailSetting.Request.trailSetting))
+        let overview = try JSONDecoder().decode(
+            AuditOverview.self, from: try await Self.json(.overview(command: command), .socket(node)))
         self.init(.socket(node), overview, setting)
     }
 
@@ -57,22 +59,28 @@ package struct AuditClient: ClusterTrails {
         try TrailAnswer.value(in: try await Self.json(.ask(node: id, request), transport))
     }
 
-    package func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage {
+    package func search(_ query: AuditQuery, on node: UInt64, from start: UInt64, limit: Int) async throws -> AuditPage
+    {
         try await send(node, .search(query, from: start, limit: limit))
     }
 
     /// Notes to include in the first page of each response.
     var notes: [String] {
-        setting?.isOff == true ? ["The audit trail is off, so new calls are not recorded; 'conclave audit on' on a node starts it."] : []
+        setting?.isOff == true
+            ? ["The audit trail is off, so new calls are not recorded; 'conclave audit on' on a node starts it."] : []
     }
 
     /// Returns one page of the secrets that the viewer may see. Over the admin socket, returns all secrets at once.
-    func secrets(from cursor: SecretListCursor, for viewer: Viewer) async throws -> (secrets: [SecretSummary], next: SecretListCursor?) {
+    func secrets(from cursor: SecretListCursor, for viewer: Viewer) async throws -> (
+        secrets: [SecretSummary], next: SecretListCursor?
+    ) {
         guard case .inProcess(let node) = transport else {
             return (try JSONDecoder().decode([SecretSummary].self, from: try await Self.json(.secrets, transport)), nil)
         }
         return try await runBlocking { [store = node.store] in
-            let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter { $0.rawValue >= cursor.account }
+            let accounts = try (viewer.onlyAccount.map { [$0] } ?? store.accounts()).filter {
+                $0.rawValue >= cursor.account
+            }
             guard let account = accounts.first else { return ([], nil) }
             var query = ListQuery(account: account)
             query.includesScheduled = true
@@ -80,7 +88,10 @@ package struct AuditClient: ClusterTrails {
             if account.rawValue == cursor.account { query.cursor = cursor.after.flatMap(ListCursor.init) }
             let page = try store.list(query)
             let next = page.next.map { SecretListCursor(account: account.rawValue, after: $0.bytes) }
-            return (page.records.map { SecretSummary($0, in: store) }, next ?? accounts.dropFirst().first.map { SecretListCursor(account: $0.rawValue) })
+            return (
+                page.records.map { SecretSummary($0, in: store) },
+                next ?? accounts.dropFirst().first.map { SecretListCursor(account: $0.rawValue) }
+            )
         }
     }
 
@@ -128,8 +139,11 @@ extension SecretSummary {
     init(_ record: SecretRecord, in store: StateStore) {
         self.init(
             arn: store.arn(of: record).description, account: record.account.description, name: record.name.rawValue,
-            createdAt: record.createdAt.millisecondsSince1970, lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
+            createdAt: record.createdAt.millisecondsSince1970,
+            lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
             isDeleted: record.deletion != nil,
-            labels: Dictionary(record.versions.filter { !$0.labels.isEmpty }.map { ($0.id.rawValue, $0.labels.map(\.rawValue)) }) { $1 })
+            labels: Dictionary(
+                record.versions.filter { !$0.labels.isEmpty }.map { ($0.id.rawValue, $0.labels.map(\.rawValue)) }
+            ) { $1 })
     }
 }

@@ -6,13 +6,16 @@ internal import Operator
 struct AuditCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Find out who did what, and check that nobody has changed the record of it.",
-        discussion: "Each command asks all nodes. If a node does not answer, the command says so and exits with status 2.",
+        discussion:
+            "Each command asks all nodes. If a node does not answer, the command says so and exits with status 2.",
         subcommands: [Search.self, Tail.self, Export.self, Verify.self, Repair.self, Cost.self, On.self, Off.self])
 
     struct Search: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "search", abstract: "Show the newest records that match.",
-            discussion: "Example:\n  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday")
+            discussion:
+                "Example:\n  conclave audit search --secret 'prod/payments/*' --action GetSecretValue --since yesterday"
+        )
 
         @OptionGroup var options: AdminQueryOptions
         @OptionGroup var filter: AuditFilter
@@ -33,7 +36,10 @@ struct AuditCommands: AsyncParsableCommand {
             } else {
                 FileHandles.print(TextTable.text(FoundRecord.columnHeaders, records.map(\.cells)))
             }
-            if found.count > count { FileHandles.printToStandardError("Older records match too; raise --limit, or use 'conclave audit export'.") }
+            if found.count > count {
+                FileHandles.printToStandardError(
+                    "Older records match too; raise --limit, or use 'conclave audit export'.")
+            }
             try reader.throwIfIncomplete()
         }
     }
@@ -66,13 +72,16 @@ struct AuditCommands: AsyncParsableCommand {
         }
 
         private func show(_ record: FoundRecord) {
-            FileHandles.print((options.format == .json ? record.cloudTrailEvent : record.cells.joined(separator: "  ").asOneLine) + "\n")
+            FileHandles.print(
+                (options.format == .json ? record.cloudTrailEvent : record.cells.joined(separator: "  ").asOneLine)
+                    + "\n")
         }
     }
 
     struct Export: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "export", abstract: "Print all records that match, oldest first, each as a line of CloudTrail's JSON.",
+            commandName: "export",
+            abstract: "Print all records that match, oldest first, each as a line of CloudTrail's JSON.",
             discussion: "Example:\n  conclave audit export --since yesterday --until today > audit.jsonl")
 
         @OptionGroup var options: AdminQueryOptions

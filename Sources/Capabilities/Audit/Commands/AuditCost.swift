@@ -15,7 +15,8 @@ private struct Prices: Encodable {
 extension AuditCommands {
     struct Cost: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "cost", abstract: "Count the calls of Secrets Manager by account and month, and say what AWS would have charged.",
+            commandName: "cost",
+            abstract: "Count the calls of Secrets Manager by account and month, and say what AWS would have charged.",
             discussion: """
                 The command counts the calls that are still in the audit trail, and the secrets that still exist, each from the day of its creation.
 
@@ -54,7 +55,9 @@ extension AuditCommands {
             if options.format == .json {
                 FileHandles.print(JSONText.line(Report(prices: prices, months: rows)))
             } else {
-                let cells = rows.map { [$0.month, $0.account, "\($0.calls)", Self.text($0.secretMonths), Self.text($0.dollars)] }
+                let cells = rows.map {
+                    [$0.month, $0.account, "\($0.calls)", Self.text($0.secretMonths), Self.text($0.dollars)]
+                }
                 FileHandles.print(TextTable.text(["MONTH", "ACCOUNT", "CALLS", "SECRET-MONTHS", "USD AT AWS"], cells))
                 FileHandles.print(
                     "Prices of \(prices.asOf): \(Self.text(prices.secretMonth)) a secret and month, \(Self.text(prices.tenThousandCalls)) for 10,000 calls.\n"
@@ -64,22 +67,29 @@ extension AuditCommands {
         }
 
         private static func rows(_ all: GetAuditCost.Answer, _ prices: Prices) -> [Row] {
-            func month(_ day: Int64) -> String { String(UTCTime(millisecondsSince1970: day * 86_400_000).text.prefix(7)) }
+            func month(_ day: Int64) -> String {
+                String(UTCTime(millisecondsSince1970: day * 86_400_000).text.prefix(7))
+            }
             var rows: [String: Row] = [:]
             func add(calls: Int = 0, secretMonths: Double = 0, _ account: String, on day: Int64) {
                 var row = rows[month(day) + account] ?? Row(month: month(day), account: account)
                 row.calls += calls
                 row.secretMonths += secretMonths
-                row.dollars = row.secretMonths * prices.secretMonth + Double(row.calls) / 10_000 * prices.tenThousandCalls
+                row.dollars =
+                    row.secretMonths * prices.secretMonth + Double(row.calls) / 10_000 * prices.tenThousandCalls
                 rows[row.month + account] = row
             }
             for calls in all.calls { add(calls: calls.count, calls.account, on: calls.day) }
             let today = WallClock.seconds / 86_400
             let createdByAccount = Dictionary(grouping: all.secrets, by: \.account)
             for day in all.calls.map(\.day).reduce(today, min)...today {
-                let daysInMonth = ((day - 30)...(day + 30)).count { CivilDate(daysSince1970: $0).month == CivilDate(daysSince1970: day).month }
+                let daysInMonth = ((day - 30)...(day + 30)).count {
+                    CivilDate(daysSince1970: $0).month == CivilDate(daysSince1970: day).month
+                }
                 for (account, made) in createdByAccount {
-                    add(secretMonths: Double(made.reduce(0) { $1.day <= day ? $0 + $1.count : $0 }) / Double(daysInMonth), account, on: day)
+                    add(
+                        secretMonths: Double(made.reduce(0) { $1.day <= day ? $0 + $1.count : $0 })
+                            / Double(daysInMonth), account, on: day)
                 }
             }
             return rows.sorted { $0.key < $1.key }.map(\.value).filter { $0.dollars > 0 }

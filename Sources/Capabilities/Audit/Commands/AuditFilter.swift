@@ -2,13 +2,17 @@ internal import ArgumentParser
 
 /// The options that filter audit records.
 struct AuditFilter: ParsableArguments {
-    @Option(help: "Who called: the name or ARN of a user, a role or a session, root, or an access key id. Names match in any case, and may have *.")
+    @Option(
+        help:
+            "Who called: the name or ARN of a user, a role or a session, root, or an access key id. Names match in any case, and may have *."
+    )
     var principal: String?
 
     @Option(help: "The name or ARN of a secret, ssm:NAME for a parameter, or a pattern: 'prod/payments/*'.")
     var secret: String?
 
-    @Option(help: "An operation or an event, in any case: GetSecretValue, get-secret-value, iam:CreateUser, 'Rotation*'.")
+    @Option(
+        help: "An operation or an event, in any case: GetSecretValue, get-secret-value, iam:CreateUser, 'Rotation*'.")
     var action: String?
 
     @Option(help: "ok, denied, failed, or unknown for a fault of the server's.")
@@ -20,7 +24,10 @@ struct AuditFilter: ParsableArguments {
     @Option(help: "The id of a request, as its answer had it.")
     var requestId: String?
 
-    @Option(help: "From this time on: yesterday, today, 2026-01-31 (days begin at 00:00 UTC), 2026-01-31T12:00:00Z, or an age: 30m, 1h, 2d, 1w.")
+    @Option(
+        help:
+            "From this time on: yesterday, today, 2026-01-31 (days begin at 00:00 UTC), 2026-01-31T12:00:00Z, or an age: 30m, 1h, 2d, 1w."
+    )
     var since: String?
 
     @Option(help: "Before this time.")
@@ -37,7 +44,8 @@ struct AuditFilter: ParsableArguments {
 
     /// - Throws: If an option is invalid. This check runs before any node is contacted.
     func search(_ order: SearchAuditRecords.Order) throws -> SearchAuditRecords {
-        var search = SearchAuditRecords(principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
+        var search = SearchAuditRecords(
+            principal: principal, secret: secret, action: action, outcome: outcome, requestId: requestId)
         search.account = account
         search.since = since
         search.until = until

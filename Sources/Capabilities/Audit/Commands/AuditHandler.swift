@@ -40,14 +40,19 @@ struct AuditHandler: ClusterTrails {
     private func sendUsingCopies(_ key: UInt64, _ request: TrailRequest) async throws -> Data {
         func json(_ value: some Codable) throws -> Data { try JSONEncoder().encode(TrailAnswer(value: value)) }
         switch request {
-        case .search(let query, let start, _): return try json(try await step(in: key, request, query, from: start) as AuditPage)
-        case .tally(_, let query, let start): return try json(try await step(in: key, request, query, from: start) as AuditTally)
+        case .search(let query, let start, _):
+            return try json(try await step(in: key, request, query, from: start) as AuditPage)
+        case .tally(_, let query, let start):
+            return try json(try await step(in: key, request, query, from: start) as AuditTally)
         case .verify: return try await send(key, request)
-        case .verifyCopy(let chain, _): return try json(try await copier.sendAndDecode(key, .read(chain, through: .max, request)) as Verification)
+        case .verifyCopy(let chain, _):
+            return try json(try await copier.sendAndDecode(key, .read(chain, through: .max, request)) as Verification)
         }
     }
 
-    private func step<Step: ReadingStep>(in key: UInt64, _ request: TrailRequest, _ query: AuditQuery, from start: UInt64) async throws -> Step {
+    private func step<Step: ReadingStep>(
+        in key: UInt64, _ request: TrailRequest, _ query: AuditQuery, from start: UInt64
+    ) async throws -> Step {
         try await TrailRouter(copier: copier, query: query, start: start, trailQuery: request).step(in: key) {
             try TrailAnswer.value(in: try await send(key, request))
         }
@@ -55,8 +60,12 @@ struct AuditHandler: ClusterTrails {
 
     private func send(_ node: UInt64, _ request: TrailRequest) async throws -> Data {
         let request = ByteBuffer(bytes: try JSONEncoder().encode(request))
-        if node == member.node.id.raw { return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView) }
-        guard let answer = try? await member.queryAudit(of: NodeID(node), request) else { throw CommandFailure(description: "it does not answer") }
+        if node == member.node.id.raw {
+            return Data(await TrailRequest.answer(request, from: copier.trail).readableBytesView)
+        }
+        guard let answer = try? await member.queryAudit(of: NodeID(node), request) else {
+            throw CommandFailure(description: "it does not answer")
+        }
         return Data(answer.readableBytesView)
     }
 
@@ -65,11 +74,13 @@ struct AuditHandler: ClusterTrails {
         // Trails must be readable even without a quorum.
         let isCurrent = (try? await member.catchUp()) != nil
         let members = try store.nodes().map {
-            AuditOverview.Member(id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))
+            AuditOverview.Member(
+                id: $0.id.raw, isRemoved: $0.state != .active, anchor: try store.auditAnchor(of: $0.id))
         }
         let holdings = await copier.refreshHoldings(unlessWithin: holdingsAge)
         let copies = holdings.filter { !$0.isOriginal }.sorted { ($0.chain.key, $0.holder) < ($1.chain.key, $1.holder) }
-        return AuditOverview(region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies, searched: try nodes())
+        return AuditOverview(
+            region: store.scope.region, members: members, isCurrent: isCurrent, copies: copies, searched: try nodes())
     }
 
     private func secrets() throws -> [SecretSummary] {
@@ -81,8 +92,10 @@ struct AuditHandler: ClusterTrails {
                 let page = try store.list(query)
                 secrets += page.records.map { record in
                     SecretSummary(
-                        arn: store.arn(of: record).description, account: account.description, name: record.name.rawValue,
-                        createdAt: record.createdAt.millisecondsSince1970, lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
+                        arn: store.arn(of: record).description, account: account.description,
+                        name: record.name.rawValue,
+                        createdAt: record.createdAt.millisecondsSince1970,
+                        lastReadOn: record.lastAccessedDay?.start.millisecondsSince1970,
                         isDeleted: record.deletion != nil,
                         labels: Dictionary(record.versions.map { ($0.id.rawValue, $0.labels.map(\.rawValue)) }) { $1 })
                 }

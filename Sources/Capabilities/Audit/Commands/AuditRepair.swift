@@ -19,7 +19,8 @@ extension AuditCommands {
 
         @OptionGroup var node: RunningNode
 
-        @Flag(help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
+        @Flag(
+            help: "Where no node has a good copy: record the loss in the audit trail, and stop reporting it as damage.")
         var acceptLoss = false
 
         func run() async throws {
@@ -37,21 +38,31 @@ extension AuditCommands {
             if node.format == .json {
                 FileHandles.print(JSONText.line(["files": outcomes]))
             } else {
-                FileHandles.print(outcomes.isEmpty ? "No audit file of node \(scope.node) is damaged.\n" : outcomes.map(\.text).joined())
+                FileHandles.print(
+                    outcomes.isEmpty
+                        ? "No audit file of node \(scope.node) is damaged.\n" : outcomes.map(\.text).joined())
             }
             reportOtherDamage(besides: scope.node, using: socket)
             guard hasDamageLeft else { return }
-            FileHandles.printToStandardError("Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
+            FileHandles.printToStandardError(
+                "Start the nodes that are down, and try again. If the records are lost for good, add --accept-loss.")
             throw ExitCode.failure
         }
 
         private func reportOtherDamage(besides own: UInt64, using socket: AdminClient) {
-            guard let report = try? JSONText.value(StatusReport.self, from: try socket.sendRequest(ClusterRequest.findings)) else {
-                return FileHandles.printToStandardError("Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
+            guard
+                let report = try? JSONText.value(
+                    StatusReport.self, from: try socket.sendRequest(ClusterRequest.findings))
+            else {
+                return FileHandles.printToStandardError(
+                    "Other nodes may have damage too; 'conclave audit verify' checks all nodes.")
             }
-            let damaged = Set(report.findings.filter { ["audit-damaged", "audit-copy-damaged"].contains($0.code) }.map(\.subject))
+            let damaged = Set(
+                report.findings.filter { ["audit-damaged", "audit-copy-damaged"].contains($0.code) }.map(\.subject))
             for name in damaged.subtracting(["node \(own)"]).sorted() {
-                FileHandles.printToStandardError("Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY")
+                FileHandles.printToStandardError(
+                    "Audit files of \(name) are damaged. On that node, run: conclave audit repair --data-dir ITS_DIRECTORY"
+                )
             }
         }
     }
@@ -75,7 +86,8 @@ private struct RepairOutcome: Encodable {
         case .restored:
             "Restored the records \(firstRecord) to \(lastRecord ?? firstRecord) of node \(node) in \(folder)."
                 + (keptAs.map { " The damaged file is kept as \($0)." } ?? "") + "\n"
-        case .accepted: "The damage at record \(firstRecord) of node \(node) in \(folder) is recorded as accepted: \(reason ?? "").\n"
+        case .accepted:
+            "The damage at record \(firstRecord) of node \(node) in \(folder) is recorded as accepted: \(reason ?? "").\n"
         case .damaged: "NOT REPAIRED: record \(firstRecord) of node \(node) in \(folder): \(reason ?? "").\n"
         }
     }
@@ -105,37 +117,52 @@ private struct RepairRun {
             }
             check = try await client.verification(of: chain, on: node)
         }
-        for finding in check.findings { try resolveUnrepaired(finding.record, of: chain, in: folder, reasons[finding.record] ?? finding.problem) }
+        for finding in check.findings {
+            try resolveUnrepaired(finding.record, of: chain, in: folder, reasons[finding.record] ?? finding.problem)
+        }
         guard isOwn else { return }
         for loss in check.unresolvedLosses(client.overview.anchor(of: node).losses) {
             // The node has reused these numbers for new records, so the old records stay in their copies.
             let copy = client.overview.copies?.first { copy in
-                copy.chain.node == node && copy.chain.branch != nil && copy.first <= loss.lowerBound && copy.head.count >= loss.upperBound
+                copy.chain.node == node && copy.chain.branch != nil && copy.first <= loss.lowerBound
+                    && copy.head.count >= loss.upperBound
             }
             let lost = "the node lost the records through \(loss.upperBound) before it started"
             let reason =
-                lost + (copy.map { ", and searches find them in the copy on node \($0.holder)" } ?? ", and no node that answers has them all")
-            try resolveUnrepaired(loss.lowerBound, of: chain, in: folder, reason, isAnchorLoss: true, hasCopy: copy != nil)
+                lost
+                + (copy.map { ", and searches find them in the copy on node \($0.holder)" }
+                    ?? ", and no node that answers has them all")
+            try resolveUnrepaired(
+                loss.lowerBound, of: chain, in: folder, reason, isAnchorLoss: true, hasCopy: copy != nil)
         }
     }
 
     private mutating func rebuild(_ finding: Verification.Finding, of chain: ChainID, in folder: String) throws {
         var next: UInt64?
         repeat {
-            let file = try JSONText.value(RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: next)))
+            let file = try JSONText.value(
+                RepairedFile.self, from: try socket.sendRequest(RepairRequest.rebuild(chain, finding, from: next)))
             outcomes.append(
-                RepairOutcome(node: chain.node, state: .restored, folder: folder, firstRecord: file.first, lastRecord: file.last, keptAs: file.keptAs)
+                RepairOutcome(
+                    node: chain.node, state: .restored, folder: folder, firstRecord: file.first, lastRecord: file.last,
+                    keptAs: file.keptAs)
             )
             next = file.next
         } while next != nil
     }
 
     private mutating func resolveUnrepaired(
-        _ record: UInt64, of chain: ChainID, in folder: String, _ reason: String, isAnchorLoss: Bool = false, hasCopy: Bool = false
+        _ record: UInt64, of chain: ChainID, in folder: String, _ reason: String, isAnchorLoss: Bool = false,
+        hasCopy: Bool = false
     ) throws {
         let isAccepted = acceptsLoss || hasCopy
-        if isAccepted { _ = try socket.sendRequest(RepairRequest.accept(chain, record: record, isOfAnchor: isAnchorLoss, reason: reason)) }
+        if isAccepted {
+            _ = try socket.sendRequest(
+                RepairRequest.accept(chain, record: record, isOfAnchor: isAnchorLoss, reason: reason))
+        }
         outcomes.append(
-            RepairOutcome(node: chain.node, state: isAccepted ? .accepted : .damaged, folder: folder, firstRecord: record, reason: reason))
+            RepairOutcome(
+                node: chain.node, state: isAccepted ? .accepted : .damaged, folder: folder, firstRecord: record,
+                reason: reason))
     }
 }

@@ -72,11 +72,15 @@ package enum TrailRequest: Codable, Sendable {
     /// Verifies a copy that the node holds. Between nodes, this is wrapped in a ``CopyRequest``.
     case verifyCopy(ChainID, Verification)
 
-    static var noTrail: CommandFailure { CommandFailure(description: "it keeps no audit trail; 'conclave status' says how to switch it on") }
+    static var noTrail: CommandFailure {
+        CommandFailure(description: "it keeps no audit trail; 'conclave status' says how to switch it on")
+    }
 
     /// - Returns: An encoded ``TrailAnswer``.
     package static func answer(_ request: ByteBuffer, from trail: Trail?) async -> ByteBuffer {
-        func encoded(_ answer: TrailAnswer<some Any>) -> ByteBuffer { ByteBuffer(bytes: (try? JSONEncoder().encode(answer)) ?? Data()) }
+        func encoded(_ answer: TrailAnswer<some Any>) -> ByteBuffer {
+            ByteBuffer(bytes: (try? JSONEncoder().encode(answer)) ?? Data())
+        }
         guard let trail, !trail.isUnused else { return encoded(TrailAnswer<Bool>(error: "\(noTrail)")) }
         do {
             switch try JSONDecoder().decode(Self.self, from: Data(request.readableBytesView)) {
@@ -92,7 +96,8 @@ package enum TrailRequest: Codable, Sendable {
                 let check = try await runBlocking { try trail.verify(verification) }
                 if check.isDone, !check.findings.isEmpty { trail.reportDamage() }
                 return encoded(TrailAnswer(value: check))
-            case .verifyCopy: return encoded(TrailAnswer<Bool>(error: "this request applies to its copies, not to its own trail"))
+            case .verifyCopy:
+                return encoded(TrailAnswer<Bool>(error: "this request applies to its copies, not to its own trail"))
             }
         } catch {
             return encoded(TrailAnswer<Bool>(error: "\(error)"))
@@ -106,7 +111,9 @@ struct TrailAnswer<Value: Codable>: Codable {
 
     static func value(in json: Data) throws -> Value {
         let answer = try? JSONDecoder().decode(Self.self, from: json)
-        guard let value = answer?.value else { throw CommandFailure(description: answer?.error ?? "its release has no audit trail") }
+        guard let value = answer?.value else {
+            throw CommandFailure(description: answer?.error ?? "its release has no audit trail")
+        }
         return value
     }
 }

@@ -9,7 +9,8 @@ extension AuditCommands {
     struct Verify: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "verify",
-            abstract: "Check every record of every node and of every copy against its chain, and each chain against what the cluster knows of it.",
+            abstract:
+                "Check every record of every node and of every copy against its chain, and each chain against what the cluster knows of it.",
             discussion: """
                 Exit status 0: all is as it was written. 1: something is not. 2: not everything could be checked.
 
@@ -50,10 +51,16 @@ struct TrailVerdict: Codable, Sendable {
     /// - Throws: An `ExitCode` if anything is damaged or could not be checked.
     func show(as format: OutputFormat) throws {
         FileHandles.print(format == .json ? JSONText.line(["nodes": nodes]) : nodes.map(\.text).joined())
-        if !isCurrent { FileHandles.printToStandardError("The cluster has no majority, so it may know of newer records than these.") }
-        let states = nodes.flatMap { report in [(report.node, report.state)] + report.copies.map { ($0.holder, $0.state) } }
+        if !isCurrent {
+            FileHandles.printToStandardError("The cluster has no majority, so it may know of newer records than these.")
+        }
+        let states = nodes.flatMap { report in
+            [(report.node, report.state)] + report.copies.map { ($0.holder, $0.state) }
+        }
         let damaged = Set(states.filter { $0.1 == .damaged }.map(\.0)).sorted()
-        for node in damaged { FileHandles.printToStandardError("Run 'conclave audit repair' on the machine of node \(node).") }
+        for node in damaged {
+            FileHandles.printToStandardError("Run 'conclave audit repair' on the machine of node \(node).")
+        }
         if !damaged.isEmpty { throw ExitCode.failure }
         if states.contains(where: { $0.1 == .unchecked }) || !isCurrent { throw AuditClient.incompleteExitCode }
     }
@@ -63,7 +70,9 @@ extension AuditClient {
     /// Verifies all of a chain's files on one node.
     func verification(of chain: ChainID, on holder: UInt64) async throws -> Verification {
         var check = Verification(against: chain.branch == nil ? overview.anchor(of: chain.node).head : .empty)
-        while !check.isDone { check = try await send(holder, chain == ChainID(node: holder) ? .verify(check) : .verifyCopy(chain, check)) }
+        while !check.isDone {
+            check = try await send(holder, chain == ChainID(node: holder) ? .verify(check) : .verifyCopy(chain, check))
+        }
         return check
     }
 }
@@ -88,7 +97,9 @@ private struct TrailReport: Codable {
     init(_ member: AuditOverview.Member, _ client: AuditClient) async {
         node = member.id
         anchoredRecords = member.anchor.head.count
-        for holding in client.overview.copies ?? [] where holding.chain.node == node { copies.append(await CopyReport(holding, client)) }
+        for holding in client.overview.copies ?? [] where holding.chain.node == node {
+            copies.append(await CopyReport(holding, client))
+        }
         let copied = copies.filter { !$0.lostByNode }.compactMap(\.lastRecord).max() ?? 0
         missingRecords = member.anchor.head.count - min(member.anchor.head.count, copied)
         guard !member.isRemoved else { return }
@@ -97,10 +108,14 @@ private struct TrailReport: Codable {
             firstRecord = check.first
             lastRecord = check.checkedThrough
             missingRecords = nil
-            if case let all = (check.accepted ?? []) + (check.acceptedLosses ?? []), !all.isEmpty { accepted = all.sorted() }
+            if case let all = (check.accepted ?? []) + (check.acceptedLosses ?? []), !all.isEmpty {
+                accepted = all.sorted()
+            }
             let losses = check.unresolvedLosses(member.anchor.losses).map {
                 Verification.Finding(
-                    $0.lowerBound, "when the node started, it no longer had the records from here through \($0.upperBound) as they were")
+                    $0.lowerBound,
+                    "when the node started, it no longer had the records from here through \($0.upperBound) as they were"
+                )
             }
             findings = (losses + check.findings).sorted { $0.record < $1.record }
             state = findings.isEmpty ? .intact : .damaged
@@ -127,16 +142,24 @@ private struct TrailReport: Codable {
         let missing = missingRecords ?? 0
         let summary =
             switch state {
-            case .intact: "intact" + Self.range(firstRecord, lastRecord) + (anchoredRecords.map { ", anchored through \($0)" } ?? "")
+            case .intact:
+                "intact" + Self.range(firstRecord, lastRecord)
+                    + (anchoredRecords.map { ", anchored through \($0)" } ?? "")
             case .damaged: Self.damage(findings)
-            case .unchecked: "NOT CHECKED" + (reason.map { ", \($0)" } ?? "") + (missing > 0 ? "; at least \(missing) records are out of reach" : "")
-            case .removed: "removed from the cluster" + (missing > 0 ? "; at least \(missing) records went with it" : "")
+            case .unchecked:
+                "NOT CHECKED" + (reason.map { ", \($0)" } ?? "")
+                    + (missing > 0 ? "; at least \(missing) records are out of reach" : "")
+            case .removed:
+                "removed from the cluster" + (missing > 0 ? "; at least \(missing) records went with it" : "")
             }
         return "Node \(node): \(summary).\n" + findings.map { "  \($0.text(in: "audit"))\n" }.joined()
-            + (accepted ?? []).map { "  Record \($0): an operator has accepted the loss that begins here.\n" }.joined() + copies.map(\.text).joined()
+            + (accepted ?? []).map { "  Record \($0): an operator has accepted the loss that begins here.\n" }.joined()
+            + copies.map(\.text).joined()
     }
 
-    static func range(_ first: UInt64?, _ last: UInt64?) -> String { last.map { ", records \(first ?? 0) to \($0)" } ?? "" }
+    static func range(_ first: UInt64?, _ last: UInt64?) -> String {
+        last.map { ", records \(first ?? 0) to \($0)" } ?? ""
+    }
     static func damage(_ findings: [Verification.Finding]) -> String {
         "DAMAGED" + (findings.first.map { ", the first bad record is \($0.record)" } ?? "")
     }
@@ -184,7 +207,9 @@ private struct CopyReport: Codable {
     var text: String {
         let summary =
             switch state {
-            case .intact: "intact" + TrailReport.range(firstRecord, lastRecord) + (accepted == nil ? "" : ", but for an accepted loss")
+            case .intact:
+                "intact" + TrailReport.range(firstRecord, lastRecord)
+                    + (accepted == nil ? "" : ", but for an accepted loss")
             case .damaged: TrailReport.damage(findings)
             case .unchecked, .removed: "NOT CHECKED" + (reason.map { ", \($0)" } ?? "")
             }

@@ -29,7 +29,8 @@ package struct SecretUsage: AsyncParsableCommand {
     package init() {}
 
     package func run() async throws {
-        let days = try RawSetting(text: days, origin: "--days").parse(SettingParser.number(in: 1...GetSecretUsage.daysMax))
+        let days = try RawSetting(text: days, origin: "--days").parse(
+            SettingParser.number(in: 1...GetSecretUsage.daysMax))
         var reader = try await TrailReader(try options.connect(), command: GetSecretUsage.command)
         var query = GetSecretUsage(secret: secret, days: days)
         var secrets = [GetSecretUsage.Secret]()
@@ -56,7 +57,8 @@ package struct SecretUsage: AsyncParsableCommand {
         if options.format == .json {
             FileHandles.print(JSONText.line(["secrets": uses]))
         } else if secret.map(TextPattern.hasWildcard) ?? true {
-            FileHandles.print(TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], uses.map(\.cells)))
+            FileHandles.print(
+                TextTable.text(["ACCOUNT", "SECRET", "READS", "READERS", "LAST READ", "BY"], uses.map(\.cells)))
         } else {
             FileHandles.print(uses.map(\.text).joined(separator: "\n"))
         }
@@ -94,7 +96,9 @@ private struct SecretUsageSummary: Encodable {
         account = secret.account
         name = secret.name
         readings = sums.sorted { ($0.lastRead, $0.reader, $0.version) > ($1.lastRead, $1.reader, $1.version) }.map {
-            Reading(reader: $0.reader, version: $0.version, labels: secret.labels[$0.version] ?? [], reads: $0.count, lastRead: $0.lastRead)
+            Reading(
+                reader: $0.reader, version: $0.version, labels: secret.labels[$0.version] ?? [], reads: $0.count,
+                lastRead: $0.lastRead)
         }
         lastRead = readings.first?.lastRead ?? secret.lastReadOn
         unused = sums.isEmpty && secret.lastReadOn.map { $0 < since.prefix(10) } ?? true
@@ -103,13 +107,21 @@ private struct SecretUsageSummary: Encodable {
     }
 
     var cells: [String] {
-        [account, name, "\(readings.reduce(0) { $0 + $1.reads })", "\(readers.count)", lastRead ?? "never", readings.first?.reader ?? "-"]
+        [
+            account, name, "\(readings.reduce(0) { $0 + $1.reads })", "\(readers.count)", lastRead ?? "never",
+            readings.first?.reader ?? "-",
+        ]
     }
 
     var text: String {
-        guard !readings.isEmpty else { return "\(arn)\nNo read is on record in that time. Last read: \(lastRead ?? "never").\n" }
-        let rows = readings.map { [$0.reader, $0.version, $0.labels.joined(separator: ","), "\($0.reads)", $0.lastRead] }
-        let list = readers.map { "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n" }.joined()
+        guard !readings.isEmpty else {
+            return "\(arn)\nNo read is on record in that time. Last read: \(lastRead ?? "never").\n"
+        }
+        let rows = readings.map {
+            [$0.reader, $0.version, $0.labels.joined(separator: ","), "\($0.reads)", $0.lastRead]
+        }
+        let list = readers.map { "  \($0)\(behind.contains($0) ? " (has not read the current version either)" : "")\n" }
+            .joined()
         return
             "\(arn)\n\(TextTable.text(["READER", "VERSION", "LABELS", "READS", "LAST READ"], rows))\nAfter a rotation these must read it again:\n\(list)"
     }

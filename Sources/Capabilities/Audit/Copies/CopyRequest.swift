@@ -45,7 +45,9 @@ enum CopyAnswer {
 
     static func decode<Value: Codable>(_ buffer: ByteBuffer) throws -> (value: Value, bytes: [UInt8]) {
         var buffer = buffer
-        guard let count = buffer.readInteger(as: UInt32.self), let json = buffer.readBytes(length: Int(count)) else { throw NodeUnreachable() }
+        guard let count = buffer.readInteger(as: UInt32.self), let json = buffer.readBytes(length: Int(count)) else {
+            throw NodeUnreachable()
+        }
         return (try TrailAnswer.value(in: Data(json)), buffer.readBytes(length: buffer.readableBytes) ?? [])
     }
 }

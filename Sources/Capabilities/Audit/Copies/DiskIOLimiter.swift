@@ -13,7 +13,9 @@ final class DiskIOLimiter: Sendable {
     var isHung: Bool { running.withLock { $0.since.values.contains { .now - $0 > Self.hangThreshold } } }
 
     func run<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-        guard !isHung, running.withLock({ $0.since.count < Self.runningMax }) else { throw CommandFailure(description: "its disk does not answer") }
+        guard !isHung, running.withLock({ $0.since.count < Self.runningMax }) else {
+            throw CommandFailure(description: "its disk does not answer")
+        }
         let operationID = running.withLock { running in
             running.next += 1
             running.since[running.next] = .now

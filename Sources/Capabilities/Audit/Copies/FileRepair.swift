@@ -22,7 +22,9 @@ enum RepairRequest: AdminRequest {
         switch self {
         case .begin: nil
         case .rebuild(let chain, let finding, let start):
-            AuditFields(.write, "RepairAuditTrail", ["node": "\(chain.node)", "record": "\(start ?? finding.record)", "problem": finding.problem])
+            AuditFields(
+                .write, "RepairAuditTrail",
+                ["node": "\(chain.node)", "record": "\(start ?? finding.record)", "problem": finding.problem])
         case .accept(let chain, let record, _, let reason):
             AuditFields(.write, "AcceptAuditLoss", ["node": "\(chain.node)", "record": "\(record)", "reason": reason])
         }
@@ -50,8 +52,11 @@ struct FileRepair {
 
     func answer(_ request: RepairRequest) async throws -> AdminHandler.Answer {
         switch request {
-        case .begin: return AdminHandler.Answer(json: RepairScope(node: copier.ownNodeID, hasTrail: copier.trail?.isUnused == false))
-        case .rebuild(let chain, let finding, let start): return AdminHandler.Answer(json: try await rebuild(chain, finding, from: start))
+        case .begin:
+            return AdminHandler.Answer(
+                json: RepairScope(node: copier.ownNodeID, hasTrail: copier.trail?.isUnused == false))
+        case .rebuild(let chain, let finding, let start):
+            return AdminHandler.Answer(json: try await rebuild(chain, finding, from: start))
         case .accept(let chain, let record, let isOfAnchor, _):
             if let trail = try ownTrail(of: chain) {
                 // Start a new file: verification stops reading a file at the damage, and it must find the acceptance
@@ -77,21 +82,29 @@ struct FileRepair {
         return trail
     }
 
-    private func recordEvent(_ action: String, _ details: KeyValuePairs<String, String?>, in trail: Trail) async throws {
+    private func recordEvent(_ action: String, _ details: KeyValuePairs<String, String?>, in trail: Trail) async throws
+    {
         guard try await trail.recordEvent(AuditFields(.act, action, details).with(.ok)).get() else {
             throw CommandFailure(description: "this node cannot write its audit trail; fix that first")
         }
     }
 
-    private func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws -> RepairedFile {
+    private func rebuild(_ chain: ChainID, _ finding: Verification.Finding, from start: UInt64?) async throws
+        -> RepairedFile
+    {
         let extent = try await closedExtent(of: finding, in: chain)
         let first = start ?? extent.lowerBound
         let last = start == nil ? extent.upperBound : try await end(after: start ?? 0, in: chain)
-        guard first > 0, first <= last else { throw CommandFailure(description: "its files have changed meanwhile; run the command again") }
+        guard first > 0, first <= last else {
+            throw CommandFailure(description: "its files have changed meanwhile; run the command again")
+        }
         let sources = [copier.ownNodeID] + (try await holders(of: chain, agreeingOn: first...last))
         var file: RebuiltFile?
         for source in sources where file == nil {
-            guard let head = (try? await copier.sendAndDecode(source, .head(chain, at: first - 1)) as ChainHeadAnswer)?.head else { continue }
+            guard
+                let head = (try? await copier.sendAndDecode(source, .head(chain, at: first - 1)) as ChainHeadAnswer)?
+                    .head
+            else { continue }
             file = try await copier.read(chain) { RebuiltFile(of: $0, after: head) }
         }
         guard var file else { throw Self.noGoodCopyError(of: first) }
@@ -104,7 +117,8 @@ struct FileRepair {
             let copy = try copier.copy(of: chain)
             kept = try await copier.copyDisk.run { [file] in try copy.install(file) }
         }
-        return RepairedFile(first: first, last: file.head.count, keptAs: kept, next: file.head.count < last ? file.head.count + 1 : nil)
+        return RepairedFile(
+            first: first, last: file.head.count, keptAs: kept, next: file.head.count < last ? file.head.count + 1 : nil)
     }
 
     private static func noGoodCopyError(of record: UInt64) -> CommandFailure {
@@ -115,7 +129,9 @@ struct FileRepair {
     /// be replaced during appends.
     private func closedExtent(of finding: Verification.Finding, in chain: ChainID) async throws -> ClosedRange<UInt64> {
         func extent() async throws -> (records: ClosedRange<UInt64>, isNewest: Bool) {
-            guard let extent = try await copier.read(chain, { try $0.extent(of: finding) }) else { throw Self.noGoodCopyError(of: finding.record) }
+            guard let extent = try await copier.read(chain, { try $0.extent(of: finding) }) else {
+                throw Self.noGoodCopyError(of: finding.record)
+            }
             return extent
         }
         guard try await extent().isNewest else { return try await extent().records }
@@ -138,24 +154,29 @@ struct FileRepair {
     /// the local one.
     private func holders(of chain: ChainID, agreeingOn records: ClosedRange<UInt64>) async throws -> [UInt64] {
         var holders: [UInt64] = []
-        for holding in await copier.refreshHoldings() where holding.chain == chain && holding.holder != copier.ownNodeID {
+        for holding in await copier.refreshHoldings() where holding.chain == chain && holding.holder != copier.ownNodeID
+        {
             let record = min(records.upperBound, holding.head.count)
             guard record >= records.lowerBound, let ours = try await copier.read(chain, { try $0.head(at: record) }),
-                (try? await copier.sendAndDecode(holding.holder, .head(chain, at: record)) as ChainHeadAnswer)?.head == ours
+                (try? await copier.sendAndDecode(holding.holder, .head(chain, at: record)) as ChainHeadAnswer)?.head
+                    == ours
             else { continue }
             holders.append(holding.holder)
         }
         return holders
     }
 
-    private func fill(_ file: inout RebuiltFile, through last: UInt64, of chain: ChainID, from sources: [UInt64]) async throws {
+    private func fill(_ file: inout RebuiltFile, through last: UInt64, of chain: ChainID, from sources: [UInt64])
+        async throws
+    {
         var sourceIndex = 0
         var failures = 0
         while file.head.count < last {
             let next = file.head.count + 1
             let query = TrailRequest.search(AuditQuery(), from: file.head.count + 1, limit: .max)
             guard failures < sources.count else { throw Self.noGoodCopyError(of: next) }
-            let page: AuditPage? = try? await copier.sendAndDecode(sources[sourceIndex % sources.count], .read(chain, through: last, query))
+            let page: AuditPage? = try? await copier.sendAndDecode(
+                sources[sourceIndex % sources.count], .read(chain, through: last, query))
             entries: for entry in (try? page?.entries(of: chain.node)) ?? [] {
                 switch file.add(entry) {
                 case .added: continue
@@ -163,9 +184,12 @@ struct FileRepair {
                 case .full: return
                 }
             }
-            if file.head.count >= next { failures = 0 } else { 
-            sourceIndex += 1
-            failures += 1 }
+            if file.head.count >= next {
+                failures = 0
+            } else {
+                sourceIndex += 1
+                failures += 1
+            }
         }
     }
 }

@@ -24,7 +24,9 @@ extension TrailCopier {
             }
         }
         if check.isDone {
-            state.withLock { if check.findings.isEmpty { $0.damaged.remove(copy.chain) } else { $0.damaged.insert(copy.chain) } }
+            state.withLock {
+                if check.findings.isEmpty { $0.damaged.remove(copy.chain) } else { $0.damaged.insert(copy.chain) }
+            }
         }
         return check
     }
@@ -35,7 +37,9 @@ extension TrailCopier {
         while (try? await Task.sleep(for: .seconds(1))) != nil {
             let start = ContinuousClock.now
             // Recheck damaged copies: an operator may have fixed the file, or retention may have deleted it.
-            let urgent = state.withLock { exchange(&$0.pendingChecks, with: []).union(start > recheckAt ? $0.damaged : []) }
+            let urgent = state.withLock {
+                exchange(&$0.pendingChecks, with: []).union(start > recheckAt ? $0.damaged : [])
+            }
             for copy in copies.all where start > dueAt || urgent.contains(copy.chain) {
                 // Errors are ignored here: a hung disk is reported as audit-copy-failing.
                 try? await check(copy, isThrottled: !urgent.contains(copy.chain))

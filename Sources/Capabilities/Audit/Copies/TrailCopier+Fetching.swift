@@ -32,7 +32,9 @@ extension TrailCopier {
         // Keep fetching briefly: the leaving node serves calls until it learns of its removal, and its links are cut
         // right after that.
         Task {
-            for _ in 0..<40 where (try? await Task.sleep(for: .milliseconds(50))) != nil { await scheduleRound(for: node).value }
+            for _ in 0..<40 where (try? await Task.sleep(for: .milliseconds(50))) != nil {
+                await scheduleRound(for: node).value
+            }
         }
     }
 
@@ -59,7 +61,8 @@ extension TrailCopier {
 
     private func fetchAll(of node: UInt64) async throws {
         try await fetchCurrentChain(of: node)
-        for holding in holdings where holding.chain.node == node && holding.chain.branch != nil && holding.holder != ownNodeID {
+        for holding in holdings
+        where holding.chain.node == node && holding.chain.branch != nil && holding.holder != ownNodeID {
             let copy = try await open(holding.chain)
             if holding.isBetter(than: copy.holding(on: ownNodeID)) { try await fetch(copy, from: holding.holder) }
         }
@@ -67,18 +70,24 @@ extension TrailCopier {
 
     private func fetchCurrentChain(of node: UInt64) async throws {
         let copy = try await open(ChainID(node: node))
-        func others(_ all: [StoredChain]) -> [StoredChain] { all.filter { $0.chain == copy.chain && $0.holder != ownNodeID } }
+        func others(_ all: [StoredChain]) -> [StoredChain] {
+            all.filter { $0.chain == copy.chain && $0.holder != ownNodeID }
+        }
         // Other holders may have older records than the node itself.
         if copy.reader.head == .empty, try anchor(of: node) != .empty {
-            let oldestFirst = others(await refreshHoldings(unlessWithin: .seconds(1))).filter { !$0.contradictsAnchor }.sorted { $0.first < $1.first }
-            if let oldest = oldestFirst.first, !oldestFirst.contains(where: { $0.isOriginal && $0.first == oldest.first }) {
+            let oldestFirst = others(await refreshHoldings(unlessWithin: .seconds(1))).filter { !$0.contradictsAnchor }
+                .sorted { $0.first < $1.first }
+            if let oldest = oldestFirst.first,
+                !oldestFirst.contains(where: { $0.isOriginal && $0.first == oldest.first })
+            {
                 try await fetch(copy, from: oldest.holder)
             }
         }
         let isReached = try await fetch(copy, from: node)
         state.withLock { if isReached { $0.reachableNodes.insert(node) } else { $0.reachableNodes.remove(node) } }
         guard !isReached else { return }
-        for holding in others(holdings) where !holding.isOriginal && holding.isBetter(than: copy.holding(on: ownNodeID)) {
+        for holding in others(holdings) where !holding.isOriginal && holding.isBetter(than: copy.holding(on: ownNodeID))
+        {
             try await fetch(copy, from: holding.holder)
         }
     }
@@ -108,7 +117,9 @@ extension TrailCopier {
                 if batch.diverges {
                     // Only the chain's own node, or a better copy, can prove that this copy has records that the node
                     // has lost.
-                    let isBehind = source != copy.chain.node && batch.head.count < position.head.count && !copy.holding(on: ownNodeID).contradictsAnchor
+                    let isBehind =
+                        source != copy.chain.node && batch.head.count < position.head.count
+                        && !copy.holding(on: ownNodeID).contradictsAnchor
                     guard copy.chain.branch == nil, !isBehind, !exchange(&hasBranched, with: true) else { break }
                     try await branch(copy, after: try await commonHead(of: copy, and: source, batch))
                 } else if batch.bytes.isEmpty {
@@ -135,7 +146,8 @@ extension TrailCopier {
     /// Fetches records that the source has deleted or cannot read from another holder. Returns whether the copy grew.
     private func bridgeGap(of copy: TrailCopy, to source: UInt64) async throws -> Bool {
         let count = copy.reader.head.count
-        for other in await refreshHoldings() where other.chain == copy.chain && ![ownNodeID, source].contains(other.holder) && !other.contradictsAnchor {
+        for other in await refreshHoldings()
+        where other.chain == copy.chain && ![ownNodeID, source].contains(other.holder) && !other.contradictsAnchor {
             guard other.first <= count + 1, other.head.count > count else { continue }
             try await fetch(copy, from: other.holder)
             if copy.reader.head.count > count { return true }
@@ -144,7 +156,8 @@ extension TrailCopier {
     }
 
     private func batch(of chain: ChainID, after position: CopyPosition, from source: UInt64) async throws -> CopyBatch {
-        var (batch, bytes): (CopyBatch, [UInt8]) = try CopyAnswer.decode(try await send(.batch(chain, after: position, holder: ownNodeID), to: source))
+        var (batch, bytes): (CopyBatch, [UInt8]) = try CopyAnswer.decode(
+            try await send(.batch(chain, after: position, holder: ownNodeID), to: source))
         batch.bytes = bytes
         return batch
     }
@@ -161,18 +174,27 @@ extension TrailCopier {
         var high = min(ours.head.count, theirs.head.count)
         guard low <= high, var common = try await shared(low) else { return nil }
         while low < high, case let middle = low + (high - low + 1) / 2 {
-            if let head = try await shared(middle) { 
-            low = middle
-            common = head } else { high = middle - 1 }
+            if let head = try await shared(middle) {
+                low = middle
+                common = head
+            } else {
+                high = middle - 1
+            }
         }
         return common
     }
 
     private func branch(_ copy: TrailCopy, after common: ChainHead?) async throws {
-        guard let kept = try await copyDisk.run({ [copies] in try copies.branch(copy, after: common) })?.holding(on: ownNodeID) else { return }
+        guard
+            let kept = try await copyDisk.run({ [copies] in try copies.branch(copy, after: common) })?.holding(
+                on: ownNodeID)
+        else { return }
         logger.warning(
             "a node no longer has some of its audit records; this node keeps its copy of them",
-            metadata: ["of_node": "\(kept.chain.node)", "records": "\(kept.first)...\(kept.head.count)", "folder": "\(kept.chain.folder)"])
+            metadata: [
+                "of_node": "\(kept.chain.node)", "records": "\(kept.first)...\(kept.head.count)",
+                "folder": "\(kept.chain.folder)",
+            ])
     }
 
     private func checkFreeSpace() throws {
@@ -180,6 +202,8 @@ extension TrailCopier {
         // Leave twice the reserve, so that the state has room to grow before the copies cause the node to refuse
         // writes.
         let needed = Self.marginByteCount + (isShared ? 2 * reserveByteCount : 0)
-        guard free >= needed else { throw CommandFailure(description: "less than \(needed >> 20) MiB are free on their disk") }
+        guard free >= needed else {
+            throw CommandFailure(description: "less than \(needed >> 20) MiB are free on their disk")
+        }
     }
 }

@@ -15,19 +15,27 @@ extension TrailCopier {
         repeat {
             do {
                 if !isOpen {
-                    for chain in try await copyDisk.run({ [copies] in try copies.storedChains() }) { _ = try await open(chain) }
+                    for chain in try await copyDisk.run({ [copies] in try copies.storedChains() }) {
+                        _ = try await open(chain)
+                    }
                     isOpen = true
                 }
                 for copy in copies.all where copy.chain.branch == nil && copy.reader.head != .empty {
                     let node = copy.chain.node
                     let anchor = try anchor(of: copy.chain.node)
-                    let isFollowed = state.withLock { $0.reachableNodes.contains(node) } && !copy.holding(on: ownNodeID).contradictsAnchor
-                    guard !isFollowed, case let heads = [anchor, copy.reader.head], compared[node] != heads else { continue }
+                    let isFollowed =
+                        state.withLock { $0.reachableNodes.contains(node) }
+                        && !copy.holding(on: ownNodeID).contradictsAnchor
+                    guard !isFollowed, case let heads = [anchor, copy.reader.head], compared[node] != heads else {
+                        continue
+                    }
                     try await copyDisk.run { try copy.compare(with: anchor) }
                     compared[node] = heads
                     if copy.holding(on: ownNodeID).contradictsAnchor { scheduleCheck(copy.chain) }
                 }
-                if !copies.holdings(on: ownNodeID).isEmpty { prunedAt = try await copyDisk.run { [self, prunedAt] in try packAndPrune(after: prunedAt) } }
+                if !copies.holdings(on: ownNodeID).isEmpty {
+                    prunedAt = try await copyDisk.run { [self, prunedAt] in try packAndPrune(after: prunedAt) }
+                }
                 state.withLock { $0.housekeepingProblem = nil }
             } catch {
                 state.withLock { $0.housekeepingProblem = "\(error)" }
@@ -53,10 +61,12 @@ extension TrailCopier {
         // By default, allow one trail's size limit for each member's copy, and one more for all removed nodes together.
         let hasRemoved = copies.holdings(on: ownNodeID).contains { !members.contains($0.chain.node) }
         let limit = retention.copyByteCount ?? retention.byteCount * max(1, members.count + (hasRemoved ? 1 : 0))
-        let remainingByteCount = try copies.prune(toByteCount: limit, oldest: time - Int64(retention.days) * 86_400_000) { chain, records, reason in
+        let remainingByteCount = try copies.prune(toByteCount: limit, oldest: time - Int64(retention.days) * 86_400_000)
+        { chain, records, reason in
             guard let trail, trail.isInUse else { return }
             let details: KeyValuePairs<String, String?> = [
-                "node": "\(chain.node)", "from": "\(records.lowerBound)", "through": "\(records.upperBound)", "reason": reason,
+                "node": "\(chain.node)", "from": "\(records.lowerBound)", "through": "\(records.upperBound)",
+                "reason": reason,
             ]
             trail.recordEvent(AuditFields(.act, "AuditCopiesDeleted", details).with(.ok))
         }

@@ -63,7 +63,8 @@ package final class TrailCopier: Sendable {
 
     /// Starts copying. Call ``close()`` to stop.
     package init(
-        member: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory, retention: Retention, reserveByteCount: Int,
+        member: ClusterMember, store: StateStore, trail: Trail?, in directory: DataDirectory, retention: Retention,
+        reserveByteCount: Int,
         logger: Logger
     ) {
         self.member = member
@@ -77,7 +78,8 @@ package final class TrailCopier: Sendable {
         member.handleAuditCopyQueries { [weak self] in await self?.answer($0) ?? ByteBuffer() }
         state.withLock {
             $0.tasks = [
-                Task { await self.runFetchLoop() }, Task { await self.pollHoldings() }, Task { await self.runHousekeeping() }, Task { await self.watchForDamage() },
+                Task { await self.runFetchLoop() }, Task { await self.pollHoldings() },
+                Task { await self.runHousekeeping() }, Task { await self.watchForDamage() },
             ]
         }
     }
@@ -102,7 +104,11 @@ package final class TrailCopier: Sendable {
         for task in tasks { task.cancel() }
         guard isSupported, uncopiedCount > 0 else { return }
         await withTaskGroup { group in
-            for peer in peers { group.addTask { let _: Bool? = try? await self.sendAndDecode(peer, .catchUp(leaving: self.ownNodeID), seconds: 1) } }
+            for peer in peers {
+                group.addTask {
+                    let _: Bool? = try? await self.sendAndDecode(peer, .catchUp(leaving: self.ownNodeID), seconds: 1)
+                }
+            }
         }
     }
 
@@ -112,7 +118,10 @@ package final class TrailCopier: Sendable {
     var holdings: [StoredChain] { ownHoldings + state.withLock { $0.holdings.values.flatMap { $0 } } }
 
     var ownHoldings: [StoredChain] {
-        let original = trail.map { trail in StoredChain(ChainID(node: ownNodeID), holder: ownNodeID, first: state.withLock { $0.oldest }, head: trail.head) }
+        let original = trail.map { trail in
+            StoredChain(
+                ChainID(node: ownNodeID), holder: ownNodeID, first: state.withLock { $0.oldest }, head: trail.head)
+        }
         return copies.holdings(on: ownNodeID) + [original].compactMap { $0 }.filter { $0.head.count > 0 }
     }
 
@@ -120,32 +129,43 @@ package final class TrailCopier: Sendable {
     @discardableResult
     func refreshHoldings(unlessWithin age: Swift.Duration = .zero) async -> [StoredChain] {
         let start = ContinuousClock.now
-        guard isSupported, age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true }) else { return holdings }
+        guard isSupported, age == .zero || state.withLock({ $0.lastPoll.map { start - $0.until >= age } ?? true })
+        else { return holdings }
         let answers = await withTaskGroup(of: (UInt64, [StoredChain]?).self) { group in
             for node in peers + [ownNodeID] { group.addTask { (node, try? await self.sendAndDecode(node, .holdings)) } }
             return await group.reduce(into: [UInt64: [StoredChain]]()) { $0[$1.0] = $1.0 == ownNodeID ? nil : $1.1 }
         }
-        state.withLock { if $0.lastPoll?.from ?? start <= start { 
-        $0.holdings = answers
-        $0.lastPoll = (start, .now) } }
+        state.withLock {
+            if $0.lastPoll?.from ?? start <= start {
+                $0.holdings = answers
+                $0.lastPoll = (start, .now)
+            }
+        }
         return holdings
     }
 
     private func pollHoldings() async {
-        repeat { await refreshHoldings(unlessWithin: .seconds(4)) } while (try? await Task.sleep(for: .seconds(1))) != nil
+        repeat {
+            await refreshHoldings(unlessWithin: .seconds(4))
+        } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
     // MARK: Requests
 
     /// Sends a request and decodes the answer. `node` may be this node.
-    func sendAndDecode<Value: Codable>(_ node: UInt64, _ copyRequest: CopyRequest, seconds: Int64? = nil) async throws -> Value {
+    func sendAndDecode<Value: Codable>(_ node: UInt64, _ copyRequest: CopyRequest, seconds: Int64? = nil) async throws
+        -> Value
+    {
         try CopyAnswer.decode(try await send(copyRequest, to: node, seconds: seconds)).value
     }
 
     func send(_ copyRequest: CopyRequest, to node: UInt64, seconds: Int64? = nil) async throws -> ByteBuffer {
         if node == ownNodeID { return await answer(copyRequest) }
         let body = ByteBuffer(bytes: try JSONEncoder().encode(copyRequest))
-        guard isSupported, let answer = try? await member.queryAuditCopies(NodeID(node), body, seconds: seconds ?? copyRequest.timeoutSeconds) else {
+        guard isSupported,
+            let answer = try? await member.queryAuditCopies(
+                NodeID(node), body, seconds: seconds ?? copyRequest.timeoutSeconds)
+        else {
             throw NodeUnreachable()
         }
         return answer
@@ -159,7 +179,9 @@ package final class TrailCopier: Sendable {
     }
 
     private func answer(_ copyRequest: CopyRequest) async -> ByteBuffer {
-        func encoded(_ value: some Codable, bytes: [UInt8] = []) -> ByteBuffer { CopyAnswer.encode(TrailAnswer(value: value), bytes: bytes) }
+        func encoded(_ value: some Codable, bytes: [UInt8] = []) -> ByteBuffer {
+            CopyAnswer.encode(TrailAnswer(value: value), bytes: bytes)
+        }
         func checked(_ step: some ReadingStep, of chain: ChainID) -> ByteBuffer {
             if step.hasDamage == true { scheduleCheck(chain) }
             return encoded(step)
@@ -167,17 +189,25 @@ package final class TrailCopier: Sendable {
         do {
             switch copyRequest {
             case .holdings:
-                if let oldest = try? await read(ChainID(node: ownNodeID), { try $0.oldest() }) { state.withLock { $0.oldest = oldest } }
+                if let oldest = try? await read(ChainID(node: ownNodeID), { try $0.oldest() }) {
+                    state.withLock { $0.oldest = oldest }
+                }
                 return encoded(ownHoldings)
             case .batch(let chain, let position, let holder):
                 let batch = try await read(chain) { try $0.batch(after: position) }
-                if chain == ChainID(node: ownNodeID) { state.withLock { $0.confirmed[holder] = batch.diverges ? 0 : position.head.count } }
+                if chain == ChainID(node: ownNodeID) {
+                    state.withLock { $0.confirmed[holder] = batch.diverges ? 0 : position.head.count }
+                }
                 return encoded(batch, bytes: batch.bytes)
-            case .head(let chain, let record): return encoded(ChainHeadAnswer(head: try await read(chain) { try $0.head(at: record) }))
+            case .head(let chain, let record):
+                return encoded(ChainHeadAnswer(head: try await read(chain) { try $0.head(at: record) }))
             case .read(let chain, let last, .search(let query, let start, let limit)):
-                return checked(try await read(chain) { try $0.ending(at: last).search(query, from: start, limit: limit) }, of: chain)
+                return checked(
+                    try await read(chain) { try $0.ending(at: last).search(query, from: start, limit: limit) },
+                    of: chain)
             case .read(let chain, let last, .tally(let subject, let query, let start)):
-                return checked(try await read(chain) { try $0.ending(at: last).tally(subject, of: query, from: start) }, of: chain)
+                return checked(
+                    try await read(chain) { try $0.ending(at: last).tally(subject, of: query, from: start) }, of: chain)
             case .read(let chain, _, .verify(let verification)), .read(let chain, _, .verifyCopy(_, let verification)):
                 return encoded(try await verify(try copy(of: chain), verification))
             case .catchUp(let node):
@@ -190,12 +220,16 @@ package final class TrailCopier: Sendable {
     }
 
     func copy(of chain: ChainID) throws -> TrailCopy {
-        guard let copy = copies[chain] else { throw CommandFailure(description: "it has no copy of the audit trail of node \(chain.node)") }
+        guard let copy = copies[chain] else {
+            throw CommandFailure(description: "it has no copy of the audit trail of node \(chain.node)")
+        }
         return copy
     }
 
     /// Reads this node's files of a chain.
-    func read<Value: Sendable>(_ chain: ChainID, _ body: @escaping @Sendable (ChainReader) throws -> Value) async throws -> Value {
+    func read<Value: Sendable>(_ chain: ChainID, _ body: @escaping @Sendable (ChainReader) throws -> Value) async throws
+        -> Value
+    {
         guard chain == ChainID(node: ownNodeID) else {
             let copy = try copy(of: chain)
             return try await readingDisk.run { try body(copy.reader) }
@@ -212,7 +246,9 @@ extension Keyring {
     /// rotated.
     func trailKey(of node: NodeID) -> HMACKey {
         let purpose = SecretBytes(copying: "AuditTrail".utf8.span.bytes)
-        let derived = fingerprint(purpose, account: "", name: "\(node)", versionID: "conclave/audit-trail/1", kind: .binary).bytes
+        let derived = fingerprint(
+            purpose, account: "", name: "\(node)", versionID: "conclave/audit-trail/1", kind: .binary
+        ).bytes
         return HMACKey(derived.span.bytes)
     }
 }

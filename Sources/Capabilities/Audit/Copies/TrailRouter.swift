@@ -28,7 +28,8 @@ struct TrailRouter<Step: ReadingStep> {
         }
         if step.hasAcceptedLoss == true, step.gap == nil {
             let node = step.origin ?? key
-            let text = "Records of node \(node) are left out because an operator has accepted their loss; 'conclave audit verify' lists them."
+            let text =
+                "Records of node \(node) are left out because an operator has accepted their loss; 'conclave audit verify' lists them."
             step.gap = TrailGap(node: node, text: text, isFailure: false)
         }
         return step
@@ -39,18 +40,24 @@ struct TrailRouter<Step: ReadingStep> {
             let copies = copier.holdings.filter { $0.chain.branch == key }
             guard let node = copies.first?.chain.node else { return .empty }
             if let (step, _) = await read(copies) { return step }
-            return emptyStep(with: TrailGap(node: node, text: "it has lost some, and their copy cannot be read", isFailure: true))
+            return emptyStep(
+                with: TrailGap(node: node, text: "it has lost some, and their copy cannot be read", isFailure: true))
         }
-        guard case .removed(let removedAt) = record.state else { return try await step(ofMember: key, original: original) }
+        guard case .removed(let removedAt) = record.state else {
+            return try await step(ofMember: key, original: original)
+        }
         let anchored = try copier.anchor(of: key).count
-        let removal = "Node \(key) was removed at \(UTCTime(millisecondsSince1970: removedAt.millisecondsSince1970).text)."
+        let removal =
+            "Node \(key) was removed at \(UTCTime(millisecondsSince1970: removedAt.millisecondsSince1970).text)."
         func gap(from time: Int64, _ text: String) -> TrailGap? {
             let isCovered = query.until >= time && query.since <= removedAt.millisecondsSince1970
             return isCovered ? TrailGap(node: key, text: "\(removal) \(text)", isFailure: false) : nil
         }
         let copies = await copies(of: key)
         guard case (var step, let best)? = await read(copies) else {
-            guard copies.isEmpty else { return emptyStep(with: TrailGap(node: key, text: "no copy of them can be read now", isFailure: true)) }
+            guard copies.isEmpty else {
+                return emptyStep(with: TrailGap(node: key, text: "no copy of them can be read now", isFailure: true))
+            }
             let text = "No node that answers has a copy of its audit trail: at least \(anchored) records are missing."
             return emptyStep(with: gap(from: record.addedAt.millisecondsSince1970, text))
         }
@@ -74,7 +81,8 @@ struct TrailRouter<Step: ReadingStep> {
             return step
         } catch {
             guard case (var step, let best)? = await read(await copies(of: node)) else { throw error }
-            step.gap = TrailGap(node: node, text: "\(error), and the copy of its trail ends with \(best.lastRecord)", isFailure: true)
+            step.gap = TrailGap(
+                node: node, text: "\(error), and the copy of its trail ends with \(best.lastRecord)", isFailure: true)
             return step
         }
     }
@@ -83,10 +91,14 @@ struct TrailRouter<Step: ReadingStep> {
     /// to the node's own files.
     private func undamagedStep(of node: UInt64) async -> Step? {
         let candidates = await copier.refreshHoldings(unlessWithin: .zero).filter { copy in
-            copy.chain == ChainID(node: node) && !copy.isOriginal && !copy.contradictsAnchor && copy.first <= start && start <= copy.head.count
+            copy.chain == ChainID(node: node) && !copy.isOriginal && !copy.contradictsAnchor && copy.first <= start
+                && start <= copy.head.count
         }
         for copy in candidates.sorted(by: { rank($0) < rank($1) }) {
-            guard var step: Step = try? await copier.sendAndDecode(copy.holder, .read(copy.chain, through: .max, trailQuery)), step.hasDamage == false else {
+            guard
+                var step: Step = try? await copier.sendAndDecode(
+                    copy.holder, .read(copy.chain, through: .max, trailQuery)), step.hasDamage == false
+            else {
                 continue
             }
             step.origin = node
@@ -98,7 +110,9 @@ struct TrailRouter<Step: ReadingStep> {
     }
 
     private func copies(of node: UInt64) async -> [StoredChain] {
-        await copier.refreshHoldings(unlessWithin: .seconds(2)).filter { $0.chain == ChainID(node: node) && !$0.isOriginal }
+        await copier.refreshHoldings(unlessWithin: .seconds(2)).filter {
+            $0.chain == ChainID(node: node) && !$0.isOriginal
+        }
     }
 
     private func emptyStep(with gap: TrailGap?) -> Step {
@@ -114,7 +128,10 @@ struct TrailRouter<Step: ReadingStep> {
         var candidates: [StoredChain] = trusted.sorted { rank($0) < rank($1) }
         var damaged: (step: Step, copy: StoredChain)? = nil
         for copy in candidates where damaged.map({ rank($0.copy).distance == rank(copy).distance }) ?? true {
-            guard let step: Step = try? await copier.sendAndDecode(copy.holder, .read(copy.chain, through: last, trailQuery)) else {
+            guard
+                let step: Step = try? await copier.sendAndDecode(
+                    copy.holder, .read(copy.chain, through: last, trailQuery))
+            else {
                 candidates.removeAll { $0 == copy }
                 continue
             }
@@ -132,14 +149,20 @@ struct TrailRouter<Step: ReadingStep> {
         return (copy.head.count < start ? .max : copy.first - min(start, copy.first), .max - copy.head.count, isRemote)
     }
 
-    private func finish(_ step: Step, from copy: StoredChain, among copies: [StoredChain], through last: UInt64) -> (Step, StoredChain) {
+    private func finish(_ step: Step, from copy: StoredChain, among copies: [StoredChain], through last: UInt64) -> (
+        Step, StoredChain
+    ) {
         var step = step
         step.origin = copy.chain.node
         if isBackward {
-            if step.isAtEnd, copy.first <= start, copies.contains(where: { $0.first < copy.first }) { step.resume(at: copy.first - 1) }
+            if step.isAtEnd, copy.first <= start, copies.contains(where: { $0.first < copy.first }) {
+                step.resume(at: copy.first - 1)
+            }
         } else if start < .max {
             step.clampCursor(at: start)
-            if let next = step.end, next > start, next <= last, copies.contains(where: { $0.head.count >= next }) { step.resume(at: next) }
+            if let next = step.end, next > start, next <= last, copies.contains(where: { $0.head.count >= next }) {
+                step.resume(at: next)
+            }
         }
         return (step, copies.max { $1.isBetter(than: $0) } ?? copy)
     }
@@ -152,7 +175,8 @@ extension TrailCopier {
         let holdings = holdings
         let oldest = WallClock.now.millisecondsSince1970 - Int64(retention.days) * 86_400_000
         let nodes = try store.nodes().filter { record in
-            guard case .removed(let time) = record.state, !holdings.contains(where: { $0.chain.node == record.id.raw }) else { return true }
+            guard case .removed(let time) = record.state, !holdings.contains(where: { $0.chain.node == record.id.raw })
+            else { return true }
             return try time.millisecondsSince1970 >= oldest && anchor(of: record.id.raw) != .empty
         }
         return nodes.map(\.id.raw) + Set(holdings.compactMap(\.chain.branch)).sorted()

@@ -24,7 +24,8 @@ struct ArchiveSink: AuditSink {
                 let day = first.time.prefix(10)
                 let events = rest.prefix { $0.time.hasPrefix(day) }
                 let last = (events.last ?? first).entry.head
-                let numbers = [first.entry.head.count, last.count].map { ("0000000000000000" + String($0)).suffix(16) }.joined(separator: "-")
+                let numbers = [first.entry.head.count, last.count].map { ("0000000000000000" + String($0)).suffix(16) }
+                    .joined(separator: "-")
                 let file = "node-\(first.entry.node)-\(numbers)-\(last.link.description.prefix(8))"
                 let name = "\(region)/\(day.replacing("-", with: "/"))/\(file)"
                 return (name, try Self.gzip(events.flatMap { ($0.json.asOneLine + "\n").utf8 }), events.count)
@@ -48,7 +49,10 @@ struct ArchiveSink: AuditSink {
         defer { stream.deallocate() }
         stream.initialize(to: z_stream())
         // Adding 16 to the window bits selects the gzip header (zlib.h, deflateInit2).
-        guard deflateInit2_(stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION, CInt(MemoryLayout<z_stream>.size)) == Z_OK
+        guard
+            deflateInit2_(
+                stream, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
+                CInt(MemoryLayout<z_stream>.size)) == Z_OK
         else { throw noMemory }
         defer { deflateEnd(stream) }
         let capacity = Int(deflateBound(stream, uLong(plain.count)))

@@ -54,7 +54,9 @@ final class Forwarder: Sendable {
 
     /// Whether a sink with a batching pause has pending records and no error, so they are only waiting for the pause or
     /// are in flight.
-    var hasPendingBatch: Bool { sink.batching.pause > .zero && next <= trail.head.count && attempt.withLock { $0?.error == nil } }
+    var hasPendingBatch: Bool {
+        sink.batching.pause > .zero && next <= trail.head.count && attempt.withLock { $0?.error == nil }
+    }
 
     /// Skips the batching pause from now on. Called when the node stops, since it may never start again.
     func flushForShutdown() { isStopping.store(true, ordering: .relaxed) }
@@ -81,20 +83,25 @@ final class Forwarder: Sendable {
         var pauseEnd = ContinuousClock.now
         repeat {
             let waiting = trail.head.count + 1 - min(trail.head.count + 1, next)
-            guard waiting > 0, .now >= pauseEnd || waiting >= batching.countMax || isStopping.load(ordering: .relaxed) else { continue }
+            guard waiting > 0, .now >= pauseEnd || waiting >= batching.countMax || isStopping.load(ordering: .relaxed)
+            else { continue }
             do {
-                while next <= trail.head.count, !Task.isCancelled, try await forward(limit, node: node, region: region) {
+                while next <= trail.head.count, !Task.isCancelled, try await forward(limit, node: node, region: region)
+                {
                     limit = min(limit + limit / 16 + 1, batching.countMax)
                 }
                 pauseEnd = .now + batching.pause
-                if backoffSeconds > 1 { logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"]) }
+                if backoffSeconds > 1 {
+                    logger.notice("the audit trail is forwarded again", metadata: ["to": "\(sink.name)"])
+                }
                 backoffSeconds = 1
             } catch {
                 attempt.withLock { $0?.error = "\(error)" }
                 pauseEnd = .now
                 if backoffSeconds == 1, !Task.isCancelled {
                     logger.warning(
-                        "the audit trail cannot be forwarded; its records are kept", metadata: ["to": "\(sink.name)", "error": "\(error)"])
+                        "the audit trail cannot be forwarded; its records are kept",
+                        metadata: ["to": "\(sink.name)", "error": "\(error)"])
                 }
                 // The batch may be too large for the receiver.
                 limit = max(limit / 2, 1)
@@ -109,7 +116,10 @@ final class Forwarder: Sendable {
         let (events, page) = try await runBlocking { [self] in try read(limit, node: node, region: region) }
         if !events.isEmpty { try await sink.deliver(events, region: region) }
         if next + UInt64(events.count) < page.next {
-            trail.recordEvent(AuditFields(.act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]).with(.failed))
+            trail.recordEvent(
+                AuditFields(
+                    .act, "AuditRecordsNotForwarded", ["to": sink.name, "among": "\(next) to \(page.next - 1)"]
+                ).with(.failed))
         }
         position.store(page.next, ordering: .relaxed)
         attempt.withLock { $0 = nil }
@@ -121,7 +131,8 @@ final class Forwarder: Sendable {
 
     /// Reads one batch. Pages are limited in bytes, so a large batch takes several; capping the page count bounds
     /// memory use.
-    private func read(_ limit: Int, node: UInt64, region: String) throws -> (events: [CloudTrailEvent], last: AuditPage) {
+    private func read(_ limit: Int, node: UInt64, region: String) throws -> (events: [CloudTrailEvent], last: AuditPage)
+    {
         var events = [CloudTrailEvent]()
         var start = next
         var pagesLeft = limit / Batching.immediate.countMax

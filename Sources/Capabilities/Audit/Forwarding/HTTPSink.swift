@@ -20,13 +20,18 @@ struct HTTPSink: AuditSink {
     }
 
     func deliver(_ events: [CloudTrailEvent], region: String) async throws {
-        var headers = [(name: "host", value: url.endpoint.hostHeader), (name: "content-type", value: "application/x-ndjson")]
+        var headers = [
+            (name: "host", value: url.endpoint.hostHeader), (name: "content-type", value: "application/x-ndjson"),
+        ]
         if let authorizationFile { headers.append(("authorization", try Self.authorization(in: authorizationFile))) }
         let connection = try await HTTPSConnection.open(url.endpoint, tls: tls)
         let lines = events.flatMap { [$0.json] + $0.bridgeEvents }.map(\.asOneLine)
         // If the request fails, the connection closes itself.
-        let answer = try await connection.post(url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))
+        let answer = try await connection.post(
+            url.target, headers: headers, body: ByteBuffer(string: lines.joined(separator: "\n") + "\n"))
         await connection.close()
-        guard (200..<300).contains(answer.status) else { throw CommandFailure(description: "it answers with status \(answer.status)") }
+        guard (200..<300).contains(answer.status) else {
+            throw CommandFailure(description: "it answers with status \(answer.status)")
+        }
     }
 }

@@ -31,9 +31,10 @@ final class SyslogSink: AuditSink {
     private let tls: ClientTLS
     private let nextPause = Mutex(NIODeadline.distantPast)
 
-    init(address: NodeAddress, tls: ClientTLS) { 
-    self.address = address
-    self.tls = tls }
+    init(address: NodeAddress, tls: ClientTLS) {
+        self.address = address
+        self.tls = tls
+    }
 
     func deliver(_ events: [CloudTrailEvent], region: String) async throws {
         // The host name includes the region, because node IDs repeat across regions.
@@ -44,7 +45,9 @@ final class SyslogSink: AuditSink {
         let due = nextPause.withLock { exchange(&$0, with: .distantPast) }
         let pauses = NIODeadline.now() >= due
         let context = try tls.context()
-        do { try await send(text, with: context, pausing: pauses ? Self.pause : .zero) } catch { throw explained(error) }
+        do { try await send(text, with: context, pausing: pauses ? Self.pause : .zero) } catch {
+            throw explained(error)
+        }
         nextPause.withLock { $0 = pauses ? .now() + Self.pauseInterval : due }
     }
 
@@ -52,13 +55,18 @@ final class SyslogSink: AuditSink {
     /// connecting can have that cause.
     private func explained(_ error: any Error) -> ClientFailure {
         let reason = ClientFailure.reason(error, advice: tls.advice)
-        if error is NIOConnectionError || ClientFailure.certificateError(in: error) != nil { return ClientFailure(reason) }
-        let advice = tls.identity == nil ? "set audit-certificate-file and audit-key-file" : "check that it accepts audit-certificate-file"
+        if error is NIOConnectionError || ClientFailure.certificateError(in: error) != nil {
+            return ClientFailure(reason)
+        }
+        let advice =
+            tls.identity == nil
+            ? "set audit-certificate-file and audit-key-file" : "check that it accepts audit-certificate-file"
         return ClientFailure("\(reason); if the server asks for a client certificate, \(advice)")
     }
 
     private func send(_ text: String, with context: TLSContext, pausing pause: TimeAmount) async throws {
-        let connecting = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(host: address.host, port: Int(address.port))
+        let connecting = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connect(
+            host: address.host, port: Int(address.port))
         try await connecting.flatMap { [address] channel in
             let done = channel.eventLoop.makePromise(of: Void.self)
             let deadline = channel.eventLoop.scheduleTask(in: Self.timeout) { done.fail(ResponseTimeoutError()) }
@@ -67,7 +75,9 @@ final class SyslogSink: AuditSink {
                 try channel.pipeline.syncOperations.addHandler(closing)
                 try channel.pipeline.syncOperations.addHandler(
                     TLSHandler(session: try context.makeClientSession(to: .host(address.host))), position: .first)
-                let sent = channel.writeAndFlush(ByteBuffer(string: text)).flatMap { channel.eventLoop.scheduleTask(in: pause) {}.futureResult }
+                let sent = channel.writeAndFlush(ByteBuffer(string: text)).flatMap {
+                    channel.eventLoop.scheduleTask(in: pause) {}.futureResult
+                }
                 sent.assumeIsolated().whenComplete { closing.close(channel, after: $0) }
             } catch {
                 done.fail(error)
@@ -89,9 +99,10 @@ private final class ClosingHandler: ChannelInboundHandler {
     /// When the node's close_notify was sent.
     private var closedAt: NIODeadline?
 
-    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) { 
-    self.done = done
-    self.closeTimeout = closeTimeout }
+    init(_ done: EventLoopPromise<Void>, closeTimeout: TimeAmount) {
+        self.done = done
+        self.closeTimeout = closeTimeout
+    }
 
     func close(_ channel: any Channel, after sending: Result<Void, any Error>) {
         if case .failure(let error) = sending { return done.fail(error) }
@@ -112,6 +123,8 @@ private final class ClosingHandler: ChannelInboundHandler {
     private func handlePeerClose() {
         if let closedAt, .now() - closedAt <= closeTimeout { return done.succeed() }
         let when = closedAt == nil ? "before the node did" : "seconds after the node did"
-        done.fail(CommandFailure(description: "it closed the connection \(when); if it is a proxy, check the server behind it"))
+        done.fail(
+            CommandFailure(
+                description: "it closed the connection \(when); if it is a proxy, check the server behind it"))
     }
 }

@@ -36,11 +36,18 @@ package struct FoundRecord: Codable, Sendable {
         outcome = fields[.errorCode] ?? fields[.outcome]
         secrets = fields.all(.secret)
         resources = fields.all(.resource)
-        details = event.isCrossAccount ? [] : event.details.map { "\($0.name)=\($0.value)" } + fields.all(.callerName).dropFirst().map { "person=\($0)" }
+        details =
+            event.isCrossAccount
+            ? []
+            : event.details.map { "\($0.name)=\($0.value)" }
+                + fields.all(.callerName).dropFirst().map { "person=\($0)" }
     }
 
     var cells: [String] {
-        [time, place ?? "-", who, address ?? "-", action, outcome ?? "-", ((secrets.isEmpty ? resources : secrets) + details).joined(separator: " ")]
+        [
+            time, place ?? "-", who, address ?? "-", action, outcome ?? "-",
+            ((secrets.isEmpty ? resources : secrets) + details).joined(separator: " "),
+        ]
     }
 }
 
@@ -50,12 +57,14 @@ extension CloudTrailEvent {
     var visibleFields: AuditFields {
         guard isCrossAccount else { return fields }
         var visible = AuditFields()
-        for field in [AuditField.service, .action, .kind, .account, .address, .errorCode, .outcome] { visible.add(field, fields[field]) }
+        for field in [AuditField.service, .action, .kind, .account, .address, .errorCode, .outcome] {
+            visible.add(field, fields[field])
+        }
         visible.add(.account, viewer)
         let own = resources.map(\.arn)
         for arn in own { visible.add(.resource, arn) }
-        for name in fields.all(.secret) where own.contains(where: { $0.hasSuffix(":secret:\(name)") || $0.dropLast(7).hasSuffix(":secret:\(name)") })
-        {
+        for name in fields.all(.secret)
+        where own.contains(where: { $0.hasSuffix(":secret:\(name)") || $0.dropLast(7).hasSuffix(":secret:\(name)") }) {
             visible.add(.secret, name)
         }
         return visible

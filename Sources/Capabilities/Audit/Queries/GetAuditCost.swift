@@ -34,7 +34,9 @@ struct GetAuditCost: TrailAdminQuery {
         if cursor.secrets != nil {
             let secrets = try await cursor.takeSecrets(of: client, for: viewer) { !$0.isDeleted }
             page.secrets = Dictionary(grouping: secrets, by: \.account).flatMap { account, secrets in
-                Dictionary(grouping: secrets) { $0.createdAt / 86_400_000 }.map { Count(account: account, day: $0.key, count: $0.value.count) }
+                Dictionary(grouping: secrets) { $0.createdAt / 86_400_000 }.map {
+                    Count(account: account, day: $0.key, count: $0.value.count)
+                }
             }
         } else {
             var query = AuditQuery()

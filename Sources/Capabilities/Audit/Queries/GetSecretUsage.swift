@@ -50,9 +50,13 @@ struct GetSecretUsage: TrailAdminQuery {
     var nextToken: String?
 
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
-        guard (1...Self.daysMax).contains(days ?? 30) else { throw CommandFailure(description: "the number of days is 1 to \(Self.daysMax)") }
+        guard (1...Self.daysMax).contains(days ?? 30) else {
+            throw CommandFailure(description: "the number of days is 1 to \(Self.daysMax)")
+        }
         guard secret?.hasPrefix("ssm:") != true else {
-            throw CommandFailure(description: "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'")
+            throw CommandFailure(
+                description: "usage covers only secrets; for a parameter, use 'conclave audit search --secret ssm:NAME'"
+            )
         }
         var query = AuditQuery()
         if let secret { try query.require(secret: secret) }
@@ -65,7 +69,9 @@ struct GetSecretUsage: TrailAdminQuery {
         if cursor.secrets != nil {
             page.secrets = try await cursor.takeSecrets(of: client, for: viewer, where: isWanted).map(Secret.init)
             if let secret, cursor.secrets == nil, !cursor.hasSecret {
-                throw CommandFailure(description: "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
+                throw CommandFailure(
+                    description:
+                        "there is no secret '\(secret)'; 'conclave audit search --secret' finds deleted ones, too")
             }
         } else {
             let tally = await cursor.takeTally(.readings, of: query, from: client, for: viewer, gaps: &page.gaps)
@@ -78,14 +84,16 @@ struct GetSecretUsage: TrailAdminQuery {
     private func isWanted(_ summary: SecretSummary) -> Bool {
         guard let secret else { return true }
         guard TextPattern.hasWildcard(secret) else { return secret == summary.name || secret == summary.arn }
-        return (secret.contains(":") ? [summary.arn, String(summary.arn.dropLast(7))] : [summary.name]).contains(where: TextPattern(secret).matches)
+        return (secret.contains(":") ? [summary.arn, String(summary.arn.dropLast(7))] : [summary.name]).contains(
+            where: TextPattern(secret).matches)
     }
 }
 
 extension GetSecretUsage.Secret {
     fileprivate init(_ summary: SecretSummary) {
         let day = summary.lastReadOn.map { String(UTCTime(millisecondsSince1970: $0).text.prefix(10)) }
-        self.init(arn: summary.arn, account: summary.account, name: summary.name, lastReadOn: day, labels: summary.labels)
+        self.init(
+            arn: summary.arn, account: summary.account, name: summary.name, lastReadOn: day, labels: summary.labels)
     }
 }
 
@@ -97,7 +105,9 @@ extension GetSecretUsage.Reads {
             let secret = Self.parts(of: reading.secret)
             let caller = Self.parts(of: reader)
             guard secret?.account == own else { return nil }
-            if caller?.account != own { reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)" }
+            if caller?.account != own {
+                reader = caller.map { "arn:\($0.partition):iam::\($0.account):root" } ?? "(another account)"
+            }
         }
         self.init(
             secret: reading.secret, version: reading.version, reader: reader, count: sum.count,

@@ -6,21 +6,36 @@ internal import Operator
 enum KnownActions {
     /// Audited actions that are not API operations: operator commands and system events.
     private static let events = [
-        "AcceptAuditLoss", "AcceptCrossAccountReplication", "AccountReceived", "ActivateUpgrade", "AddRegion", "AddSeal", "AllowProvider",
-        "AuditCopiesDeleted", "AuditFileClosed", "AuditGap", "AuditLossAccepted", "AuditRecordsDeleted", "AuditRecordsLost",
-        "AuditRecordsNotForwarded", "BeginAuthorityRotation", "CloseCluster", "ClusterRecovered", "ClusterRestored", "CompactState", "CreateAccount",
-        "CreateJoinToken", "CreateRegionToken", "CreateRootKey", "DeleteKey", "DisableAccount", "DisableRootKey", "DisableSignIn", "DistrustPods",
-        "DrillSnapshot", "EnableAccount", "EnableSignIn", "EndSecretVersionDelete", "EndSignInSessions", "EnterShare", "ExpireParameter",
-        "ExplainAccess", "FinishAuthorityRotation", "FollowAccounts", "HoldUpgrade", "InvokeFunction", "KeyRotationStopped", "LeaderChanged",
-        "LeaveAccounts", "LendRootKey", "ListReplacedSecrets", "NewAuthorityInUse", "NewAuthorityTrusted", "NewKeysInUse", "NodeClosed", "NodeJoined",
-        "NodeKeyChanged", "NodeOpened", "NodeUpdated", "NotifyParameterPolicy", "OldAuthorityDropped", "OldKeysDestroyed", "OpenNode", "PauseRegion",
-        "ProviderKeysChanged", "ReadAuditTrail", "RefreshProviderKeys", "RefusedRequests", "RegionAuthorityChanged", "RegionPaired", "RemoveNode",
-        "RemoveProvider", "RemoveRegion", "RemoveSeal", "RenewSignIn", "RepairAuditTrail", "RepairStates", "ReplaceAccount", "ReplicaOrphaned",
-        "ReplicaTakenOver", "ReplicationReceived", "ReplicationSent", "RestoreReplacedSecret", "RestoreSecretFromSnapshot", "ResumeRegion",
-        "ResumeRotations", "RotateClusterKeys", "RotateKey", "RotationAbandoned", "RotationFailed", "RotationStarted", "RotationSucceeded",
-        "SaveSnapshot", "ScheduleSnapshots", "ScheduledSnapshot", "SealRegistered", "SecretReplaced", "SessionKeyReplaced", "SetClusterAccount",
-        "SetProviderKeys", "ShareAccounts", "SignIn", "SignOut", "SnapshotProof", "StartLogging", "StateRepaired", "StopLogging", "SwitchAuditOff",
-        "SwitchAuditOn", "TestRotationFailed", "TestRotationStarted", "TestRotationSucceeded", "TestSeal", "TransferLeadership", "TrustPods",
+        "AcceptAuditLoss", "AcceptCrossAccountReplication", "AccountReceived", "ActivateUpgrade", "AddRegion",
+        "AddSeal", "AllowProvider",
+        "AuditCopiesDeleted", "AuditFileClosed", "AuditGap", "AuditLossAccepted", "AuditRecordsDeleted",
+        "AuditRecordsLost",
+        "AuditRecordsNotForwarded", "BeginAuthorityRotation", "CloseCluster", "ClusterRecovered", "ClusterRestored",
+        "CompactState", "CreateAccount",
+        "CreateJoinToken", "CreateRegionToken", "CreateRootKey", "DeleteKey", "DisableAccount", "DisableRootKey",
+        "DisableSignIn", "DistrustPods",
+        "DrillSnapshot", "EnableAccount", "EnableSignIn", "EndSecretVersionDelete", "EndSignInSessions", "EnterShare",
+        "ExpireParameter",
+        "ExplainAccess", "FinishAuthorityRotation", "FollowAccounts", "HoldUpgrade", "InvokeFunction",
+        "KeyRotationStopped", "LeaderChanged",
+        "LeaveAccounts", "LendRootKey", "ListReplacedSecrets", "NewAuthorityInUse", "NewAuthorityTrusted",
+        "NewKeysInUse", "NodeClosed", "NodeJoined",
+        "NodeKeyChanged", "NodeOpened", "NodeUpdated", "NotifyParameterPolicy", "OldAuthorityDropped",
+        "OldKeysDestroyed", "OpenNode", "PauseRegion",
+        "ProviderKeysChanged", "ReadAuditTrail", "RefreshProviderKeys", "RefusedRequests", "RegionAuthorityChanged",
+        "RegionPaired", "RemoveNode",
+        "RemoveProvider", "RemoveRegion", "RemoveSeal", "RenewSignIn", "RepairAuditTrail", "RepairStates",
+        "ReplaceAccount", "ReplicaOrphaned",
+        "ReplicaTakenOver", "ReplicationReceived", "ReplicationSent", "RestoreReplacedSecret",
+        "RestoreSecretFromSnapshot", "ResumeRegion",
+        "ResumeRotations", "RotateClusterKeys", "RotateKey", "RotationAbandoned", "RotationFailed", "RotationStarted",
+        "RotationSucceeded",
+        "SaveSnapshot", "ScheduleSnapshots", "ScheduledSnapshot", "SealRegistered", "SecretReplaced",
+        "SessionKeyReplaced", "SetClusterAccount",
+        "SetProviderKeys", "ShareAccounts", "SignIn", "SignOut", "SnapshotProof", "StartLogging", "StateRepaired",
+        "StopLogging", "SwitchAuditOff",
+        "SwitchAuditOn", "TestRotationFailed", "TestRotationStarted", "TestRotationSucceeded", "TestSeal",
+        "TransferLeadership", "TrustPods",
         "UnidentifiedRequests", "UnsetClusterAccount",
     ]
 
@@ -28,9 +43,13 @@ enum KnownActions {
     static func typoHint(about text: String, operations: [String]) -> String? {
         let action = ActionName(text)
         let known = operations + events
-        guard !TextPattern.hasWildcard(action.name), !known.contains(where: { $0.lowercased() == action.name.lowercased() }) else { return nil }
+        guard !TextPattern.hasWildcard(action.name),
+            !known.contains(where: { $0.lowercased() == action.name.lowercased() })
+        else { return nil }
         let nearest = action.nearest(among: known).joined(separator: " or ")
         return "'\(text)' is not an action that Conclave knows. "
-            + (nearest.isEmpty ? "Give a whole name, such as GetSecretValue, or a pattern, such as 'Get*'." : "Did you mean \(nearest)?")
+            + (nearest.isEmpty
+                ? "Give a whole name, such as GetSecretValue, or a pattern, such as 'Get*'."
+                : "Did you mean \(nearest)?")
     }
 }

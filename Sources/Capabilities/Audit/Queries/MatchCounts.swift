@@ -15,9 +15,10 @@ struct MatchCounts {
     private var counted: [Int64: Interval] = [:]
 
     /// - Parameter start: The start of interval 0, in milliseconds since 1970.
-    init(from start: Int64, seconds: Int) { 
-    self.start = start
-    length = Int64(seconds) * 1_000 }
+    init(from start: Int64, seconds: Int) {
+        self.start = start
+        length = Int64(seconds) * 1_000
+    }
 
     /// The number of intervals with at least one match.
     var count: Int { counted.count }

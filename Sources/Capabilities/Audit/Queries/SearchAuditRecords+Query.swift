@@ -32,16 +32,23 @@ extension SearchAuditRecords {
         let now = WallClock.now.millisecondsSince1970
         if let since { query.since = try Self.time(since, now: now) }
         if let until { query.until = try Self.time(until, now: now) - 1 }
-        guard query.since <= query.until else { throw CommandFailure(description: "--since must be earlier than --until") }
+        guard query.since <= query.until else {
+            throw CommandFailure(description: "--since must be earlier than --until")
+        }
         return query
     }
 
     static func time(_ text: String, now: Int64) throws(CommandFailure) -> Int64 {
-        if let daysAgo = ["today", "yesterday"].firstIndex(of: text.lowercased()) { return (now / 86_400_000 - Int64(daysAgo)) * 86_400_000 }
+        if let daysAgo = ["today", "yesterday"].firstIndex(of: text.lowercased()) {
+            return (now / 86_400_000 - Int64(daysAgo)) * 86_400_000
+        }
         if let seconds = try? DurationText.seconds(text) { return now - seconds * 1_000 }
         guard let date = try? Date.ISO8601FormatStyle().parse(text.count == 10 ? text + "T00:00:00Z" : text),
             let time = Int64(exactly: (date.timeIntervalSince1970 * 1_000).rounded())
-        else { throw CommandFailure(description: "'\(text)' is not a time like yesterday, 2026-01-31, 2026-01-31T12:00:00Z or 2d") }
+        else {
+            throw CommandFailure(
+                description: "'\(text)' is not a time like yesterday, 2026-01-31, 2026-01-31T12:00:00Z or 2d")
+        }
         return time
     }
 }
@@ -58,7 +65,9 @@ extension AuditQuery {
             return try require([(.resource, "arn:*:ssm:*:parameter/\(name.trimmingPrefix("/"))")], ignoringCase: false)
         }
         guard TextPattern.hasWildcard(text) else { return require(resource: text) }
-        try require(text.contains(":") ? [(.resource, text), (.resource, text + "-??????")] : [(.secret, text)], ignoringCase: false)
+        try require(
+            text.contains(":") ? [(.resource, text), (.resource, text + "-??????")] : [(.secret, text)],
+            ignoringCase: false)
     }
 
     fileprivate mutating func require(caller: PrincipalName) throws(CommandFailure) {
@@ -67,15 +76,20 @@ extension AuditQuery {
             // A session's records name its role without the path.
             let parts = arn.split(separator: "/")
             let text = parts.count > 2 && parts[0].hasSuffix(":role") ? "\(parts[0])/\(parts[parts.count - 1])" : arn
-            guard TextPattern.hasWildcard(text) else { return require(text, in: .caller, .role, .callerName, .accessKey) }
+            guard TextPattern.hasWildcard(text) else {
+                return require(text, in: .caller, .role, .callerName, .accessKey)
+            }
             try require([(.caller, text), (.role, text)])
         case .root: try require([(.caller, "*:root"), (.callerName, "root")])
         case .user(let name): try require([(.caller, "*:user/\(name)"), (.caller, "*:user/*/\(name)")])
         case .role(let name): try require([(.role, "*:role/\(name)")])
-        case .session(let role, let name): try require([(.caller, "*:assumed-role/\(role)/\(name)"), (.callerName, "\(role)/\(name)")])
+        case .session(let role, let name):
+            try require([(.caller, "*:assumed-role/\(role)/\(name)"), (.callerName, "\(role)/\(name)")])
         case .any(let name):
             let isKey = name.hasPrefix("AKIA") || name.hasPrefix("ASIA")
-            guard TextPattern.hasWildcard(name) || !isKey || name.count != 20 else { return require(name, in: .accessKey, .callerName) }
+            guard TextPattern.hasWildcard(name) || !isKey || name.count != 20 else {
+                return require(name, in: .accessKey, .callerName)
+            }
             // Match a wildcard against access keys only if it starts like one; otherwise "a*" would match every key.
             let keys = isKey || !TextPattern.hasWildcard(name) ? [(AuditField.accessKey, name)] : []
             try require([(.callerName, name), (.role, "*:role/\(name)")] + keys + Self.sessionNames(of: name))
@@ -85,21 +99,32 @@ extension AuditQuery {
     /// Records from release 0.9.0 identify a person only by session name, in which the characters that AWS forbids are
     /// replaced.
     private static func sessionNames(of name: String) -> [(field: AuditField, pattern: String)] {
-        guard !TextPattern.hasWildcard(name), let stem = Session.SignIn.sessionNamePrefix(forInvalidName: name) else { return [] }
+        guard !TextPattern.hasWildcard(name), let stem = Session.SignIn.sessionNamePrefix(forInvalidName: name) else {
+            return []
+        }
         return [(.callerName, stem + String(repeating: "?", count: 12))]
     }
 
     fileprivate mutating func require(_ action: ActionName, knownActions actions: [String]) throws(CommandFailure) {
         if let service = action.service {
-            if TextPattern.hasWildcard(service) { try require([(.service, service)]) } else { require(service, in: .service) }
+            if TextPattern.hasWildcard(service) {
+                try require([(.service, service)])
+            } else {
+                require(service, in: .service)
+            }
         }
-        guard let known = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else { return try require([(.action, action.name)]) }
+        guard let known = actions.first(where: { $0.lowercased() == action.name.lowercased() }) else {
+            return try require([(.action, action.name)])
+        }
         require(known, in: .action)
     }
 
-    private mutating func require(_ choices: [(field: AuditField, pattern: String)], ignoringCase: Bool = true) throws(CommandFailure) {
+    private mutating func require(_ choices: [(field: AuditField, pattern: String)], ignoringCase: Bool = true)
+        throws(CommandFailure)
+    {
         guard choices.allSatisfy({ $0.pattern.utf8.count <= Self.patternByteCountMax }) else {
-            throw CommandFailure(description: "a name or a pattern is too long for a search; give an ARN, or shorten it with *")
+            throw CommandFailure(
+                description: "a name or a pattern is too long for a search; give an ARN, or shorten it with *")
         }
         require(anyOf: choices.map { ($0.field, TextPattern($0.pattern, ignoresCase: ignoringCase)) })
     }

@@ -78,9 +78,16 @@ package struct SearchAuditRecords: TrailAdminQuery {
     func answer(for viewer: Viewer, from client: AuditClient) async throws -> Answer {
         let order = order ?? .newest
         let limit = limit ?? 100
-        guard (1...Self.limitMax).contains(limit) else { throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)") }
-        if let intervalSeconds, !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow {
-            throw CommandFailure(description: "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest")
+        guard (1...Self.limitMax).contains(limit) else {
+            throw CommandFailure(description: "the limit of a page is 1 to \(Self.limitMax)")
+        }
+        if let intervalSeconds,
+            !(1...Self.intervalSecondsMax).contains(intervalSeconds) || since == nil || order == .follow
+        {
+            throw CommandFailure(
+                description:
+                    "interval_seconds is 1 to \(Self.intervalSecondsMax), and needs since and the order newest or oldest"
+            )
         }
         var query = try query(knownActions: client.setting?.actions ?? [])
         if let account = viewer.onlyAccount { query.require(account.description, in: .account) }
@@ -111,7 +118,9 @@ package struct SearchAuditRecords: TrailAdminQuery {
         if order == .oldest, nextToken == nil { await search.endAtPresent() }
         await fill(&page, from: &search, query, limit: limit, for: viewer, in: client.overview.region)
 
-        if nextToken == nil, page.records.isEmpty, let action, let operations = client.setting?.actions, !operations.isEmpty {
+        if nextToken == nil, page.records.isEmpty, let action, let operations = client.setting?.actions,
+            !operations.isEmpty
+        {
             if let hint = KnownActions.typoHint(about: action, operations: operations) { page.gaps.notes.append(hint) }
         }
         for (node, reason) in search.failures.sorted(by: <) { page.gaps.add(failure: reason, of: node, for: viewer) }
@@ -129,7 +138,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
     }
 
     private func fill(
-        _ page: inout Answer, from search: inout ClusterSearch, _ query: AuditQuery, limit: Int, for viewer: Viewer, in region: String
+        _ page: inout Answer, from search: inout ClusterSearch, _ query: AuditQuery, limit: Int, for viewer: Viewer,
+        in region: String
     ) async {
         var counts = intervalSeconds.map { MatchCounts(from: query.since, seconds: $0) }
         var byteCount = 0
@@ -137,7 +147,8 @@ package struct SearchAuditRecords: TrailAdminQuery {
         var hidden = 0
         var last: CloudTrailEvent?
         let deadline = ContinuousClock.now + Self.pageTimeLimit
-        while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCount, recordCount < Self.pageRecordCount,
+        while counts?.count ?? page.records.count < limit, byteCount < Self.pageByteCount,
+            recordCount < Self.pageRecordCount,
             let entry = await search.next(before: deadline)
         {
             var event = CloudTrailEvent(entry, region: region)
@@ -158,9 +169,10 @@ package struct SearchAuditRecords: TrailAdminQuery {
             }
         }
         if hideConsoleLookups == true { page.hidden = hidden }
-        if let counts { 
-        page.intervals = counts.intervals
-        page.reached = last?.time }
+        if let counts {
+            page.intervals = counts.intervals
+            page.reached = last?.time
+        }
     }
 
     /// Returns the number that each member will give its next record.

@@ -19,13 +19,16 @@ struct TallyCursor: TrailCursor {
     /// The next record number in the first of ``trails``.
     private var next: UInt64 = 1
 
-    init(since: Int64, _ client: AuditClient) { 
-    self.since = since
-    trails = client.trails }
+    init(since: Int64, _ client: AuditClient) {
+        self.since = since
+        trails = client.trails
+    }
 
     var nextToken: String? { secrets == nil && trails.isEmpty ? nil : token }
 
-    mutating func takeSecrets(of client: AuditClient, for viewer: Viewer, where isWanted: (SecretSummary) -> Bool) async throws -> [SecretSummary] {
+    mutating func takeSecrets(of client: AuditClient, for viewer: Viewer, where isWanted: (SecretSummary) -> Bool)
+        async throws -> [SecretSummary]
+    {
         guard let place = secrets else { return [] }
         let page = try await client.secrets(from: place, for: viewer)
         let wanted = page.secrets.filter(isWanted)
@@ -36,7 +39,8 @@ struct TallyCursor: TrailCursor {
 
     /// Aggregates the next range of records. Adds a note to `gaps` if a node's trail does not reach back far enough.
     mutating func takeTally(
-        _ subject: AuditTally.Subject, of query: AuditQuery, from client: AuditClient, for viewer: Viewer, gaps: inout TrailGaps
+        _ subject: AuditTally.Subject, of query: AuditQuery, from client: AuditClient, for viewer: Viewer,
+        gaps: inout TrailGaps
     ) async -> AuditTally {
         var query = query
         var sum = AuditTally()
@@ -69,11 +73,14 @@ struct TallyCursor: TrailCursor {
         return sum
     }
 
-    private func lateStartNote(of id: UInt64, _ subject: AuditTally.Subject, _ client: AuditClient) async throws -> String? {
+    private func lateStartNote(of id: UInt64, _ subject: AuditTally.Subject, _ client: AuditClient) async throws
+        -> String?
+    {
         guard client.activeMembers.contains(where: { $0.id == id }),
             let oldest = try await client.search(AuditQuery(), on: id, from: 1, limit: 1).entries(of: id).first,
             oldest.head.count > 1 || subject == .readings, oldest.record.time > since
         else { return nil }
-        return "The trail of node \(id) begins at \(CloudTrailEvent(oldest, region: client.overview.region).time); earlier calls may be missing."
+        return
+            "The trail of node \(id) begins at \(CloudTrailEvent(oldest, region: client.overview.region).time); earlier calls may be missing."
     }
 }

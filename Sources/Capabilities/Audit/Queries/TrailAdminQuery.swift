@@ -25,7 +25,11 @@ package struct TrailReader {
 
     package init(_ transport: QueryTransport, command: String) async throws {
         self.transport = transport
-        if case .node(let node) = transport { client = try await AuditClient(socket: node, command: command) } else { client = nil }
+        if case .node(let node) = transport {
+            client = try await AuditClient(socket: node, command: command)
+        } else {
+            client = nil
+        }
     }
 
     func run<Query: TrailAdminQuery>(_ query: Query) async throws -> Query.Answer {
@@ -37,7 +41,9 @@ package struct TrailReader {
     mutating func report(_ gaps: TrailGaps) {
         isIncomplete = isIncomplete || !gaps.missing.isEmpty
         let sentences = gaps.notes + gaps.missing.map { "Records of node \($0.node) may be missing: \($0.reason)." }
-        for sentence in sentences where reportedMessages.insert(sentence).inserted { FileHandles.printToStandardError(sentence) }
+        for sentence in sentences where reportedMessages.insert(sentence).inserted {
+            FileHandles.printToStandardError(sentence)
+        }
     }
 
     /// - Throws: Exit status 2 if a node's records were left out.
@@ -74,7 +80,8 @@ package struct TrailGaps: Codable, Sendable {
 
     /// A node's error text may reveal record counts of all accounts, so only viewers of the whole cluster get it.
     mutating func add(failure reason: String, of node: UInt64, for viewer: Viewer) {
-        missing.append(Missing(node: node, reason: viewer.seesCluster ? reason : "it does not answer, or keeps no audit trail"))
+        missing.append(
+            Missing(node: node, reason: viewer.seesCluster ? reason : "it does not answer, or keeps no audit trail"))
     }
 
     mutating func add(note: String, on node: UInt64, for viewer: Viewer) {
@@ -83,7 +90,9 @@ package struct TrailGaps: Codable, Sendable {
 
     mutating func add(damageOn node: UInt64) {
         let reason = "some are damaged, and no sound copy of them answers; 'conclave audit verify' tells more"
-        if !missing.contains(where: { $0.node == node && $0.reason == reason }) { missing.append(Missing(node: node, reason: reason)) }
+        if !missing.contains(where: { $0.node == node && $0.reason == reason }) {
+            missing.append(Missing(node: node, reason: reason))
+        }
     }
 }
 
@@ -94,7 +103,9 @@ extension TrailCursor {
     var token: String { String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) }
 
     init(token: String) throws {
-        guard let cursor = try? JSONDecoder().decode(Self.self, from: Data(token.utf8)) else { throw APIError.invalidNextToken }
+        guard let cursor = try? JSONDecoder().decode(Self.self, from: Data(token.utf8)) else {
+            throw APIError.invalidNextToken
+        }
         self = cursor
     }
 }

@@ -36,7 +36,10 @@ struct VerifyAuditTrail: AdminQuery {
         var query = Self()
         while true {
             let answer = try await transport.send(query)
-            if let time = answer.checkedAt { FileHandles.printToStandardError("This is the result of the check at \(time); the node starts no new one yet.") }
+            if let time = answer.checkedAt {
+                FileHandles.printToStandardError(
+                    "This is the result of the check at \(time); the node starts no new one yet.")
+            }
             if let verdict = answer.verdict { return verdict }
             query.nextToken = answer.nextToken
         }
@@ -52,7 +55,9 @@ struct VerifyAuditTrail: AdminQuery {
             }
             try await Task.sleep(for: .milliseconds(50))
         }
-        guard !viewer.seesCluster, let (began, verdict) = try shared.lastVerdictIfIdle() else { return Answer(nextToken: cursor.token) }
+        guard !viewer.seesCluster, let (began, verdict) = try shared.lastVerdictIfIdle() else {
+            return Answer(nextToken: cursor.token)
+        }
         return Answer(verdict: verdict.withoutCounts, checkedAt: UTCTime(millisecondsSince1970: began).text)
     }
 
@@ -90,7 +95,9 @@ final class SharedVerification: Component {
         try state.withLock { state in
             if let last = state.last {
                 if last.began > time { return try last.result.get() }
-                guard .now >= last.ended + last.duration * (viewer.seesCluster ? 1 : Self.cooldownFactor) else { return nil }
+                guard .now >= last.ended + last.duration * (viewer.seesCluster ? 1 : Self.cooldownFactor) else {
+                    return nil
+                }
             }
             guard !state.isRunning, WallClock.now.millisecondsSince1970 > time else { return nil }
             state.isRunning = true
@@ -107,7 +114,9 @@ final class SharedVerification: Component {
         let began = WallClock.now.millisecondsSince1970
         let start = ContinuousClock.now
         let result: Result<TrailVerdict, any Error>
-        do { result = .success(try await TrailVerdict(try await AuditClient(inProcess: node, isContinued: false))) } catch { result = .failure(error) }
+        do {
+            result = .success(try await TrailVerdict(try await AuditClient(inProcess: node, isContinued: false)))
+        } catch { result = .failure(error) }
         state.withLock { $0 = (false, Check(began: began, ended: .now, duration: .now - start, result: result)) }
     }
 }

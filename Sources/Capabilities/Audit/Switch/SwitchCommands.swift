@@ -40,25 +40,32 @@ extension RunningNode {
         let json = try sendRequest(SwitchRequest.wait)
         let report = try JSONText.value(SwitchReport.self, from: json)
         if format == .json { FileHandles.print(json) } else { FileHandles.print(report.text) }
-        guard report.on == isOn else { throw CommandFailure(description: "somebody has switched the audit trail back meanwhile") }
+        guard report.on == isOn else {
+            throw CommandFailure(description: "somebody has switched the audit trail back meanwhile")
+        }
     }
 }
 
 extension SwitchReport {
     var text: String {
-        let head = on ? "The audit trail is on." : "The audit trail is off. Its records stay, and can be searched and verified."
+        let head =
+            on
+            ? "The audit trail is on." : "The audit trail is off. Its records stay, and can be searched and verified."
         return ([head] + nodes.compactMap(remark)).map { $0 + "\n" }.joined()
     }
 
     private func remark(on member: Member) -> String? {
         switch member.state {
         case .follows: nil
-        case .ownSetting where member.recording == on: "Node \(member.node) has its own setting 'audit: \(on)', and does not follow this switch."
+        case .ownSetting where member.recording == on:
+            "Node \(member.node) has its own setting 'audit: \(on)', and does not follow this switch."
         case .ownSetting:
             "Node \(member.node) \(on ? "records nothing" : "keeps recording"): its own setting 'audit: \(!on)' wins. "
                 + "Remove that setting or CONCLAVE_AUDIT, and restart the node."
-        case .unconfirmed where on: "Node \(member.node) has not confirmed. Unless it has 'audit: false', it records every call that it answers."
-        case .unconfirmed: "Node \(member.node) has not confirmed. Unless it has 'audit: true', it stops recording when it has caught up."
+        case .unconfirmed where on:
+            "Node \(member.node) has not confirmed. Unless it has 'audit: false', it records every call that it answers."
+        case .unconfirmed:
+            "Node \(member.node) has not confirmed. Unless it has 'audit: true', it stops recording when it has caught up."
         }
     }
 }

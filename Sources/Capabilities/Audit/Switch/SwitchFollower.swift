@@ -23,7 +23,10 @@ final class SwitchFollower: Sendable {
     private let startupRecords: Mutex<[AuditRecord]>
     private let wakeups = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
-    init(_ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], member: ClusterMember, store: StateStore, logger: Logger) {
+    init(
+        _ trail: Trail, _ settings: AuditSettings, startupRecords: [AuditRecord], member: ClusterMember,
+        store: StateStore, logger: Logger
+    ) {
         self.startupRecords = Mutex(startupRecords)
         self.trail = trail
         self.settings = settings
@@ -38,7 +41,9 @@ final class SwitchFollower: Sendable {
     func run() async {
         for await _ in wakeups.stream where !trail.recording.isForcedOn {
             // Debug level only: quorum loss is reported elsewhere. Meanwhile the "off" lease expires.
-            do { try await step() } catch { logger.debug("the audit switch is not confirmed", metadata: ["error": "\(error)"]) }
+            do { try await step() } catch {
+                logger.debug("the audit switch is not confirmed", metadata: ["error": "\(error)"])
+            }
         }
     }
 
@@ -52,10 +57,14 @@ final class SwitchFollower: Sendable {
 
     /// Starts recording. Returns once the `StartLogging` record is on disk.
     func start(after auditSwitch: AuditSwitch?) async {
-        for record in startupRecords.withLock({ exchange(&$0, with: []) }) { _ = trail.append(record, on: MultiThreadedEventLoopGroup.singleton.any()) }
+        for record in startupRecords.withLock({ exchange(&$0, with: []) }) {
+            _ = trail.append(record, on: MultiThreadedEventLoopGroup.singleton.any())
+        }
         let details: KeyValuePairs<String, String?> = [
-            "version": Release.version, "onFailure": settings.failureMode.rawValue, "keepDays": "\(settings.retention.days)",
-            "keepBytes": "\(settings.retention.byteCount)", "forwardsTo": settings.sinks.map(\.name).joined(separator: " "),
+            "version": Release.version, "onFailure": settings.failureMode.rawValue,
+            "keepDays": "\(settings.retention.days)",
+            "keepBytes": "\(settings.retention.byteCount)",
+            "forwardsTo": settings.sinks.map(\.name).joined(separator: " "),
             "switchedOnBy": auditSwitch?.author,
         ]
         let written = trail.recordEvent(AuditFields(.act, "StartLogging", details).with(.ok))
@@ -85,7 +94,9 @@ final class SwitchFollower: Sendable {
 
     private func stop(after position: AuditSwitch?, confirmedAfter checkStart: RecordingState.BootTime) async {
         if trail.recording.isOn {
-            _ = try? await trail.recordEvent(AuditFields(.act, "StopLogging", ["switchedOffBy": position?.author]).with(.ok)).get()
+            _ = try? await trail.recordEvent(
+                AuditFields(.act, "StopLogging", ["switchedOffBy": position?.author]).with(.ok)
+            ).get()
             logger.warning("the audit trail is switched off", metadata: ["by": "\(position?.author ?? "")"])
         }
         trail.recording.switchOff(confirmedAfter: checkStart)

@@ -62,7 +62,9 @@ struct SwitchHandler: Sendable {
     private func set(_ isOn: Bool) async throws {
         let author = "\(LocalCaller.current?.name ?? "an operator") on node \(node.member.node.id)"
         let outcome = try await node.member.change(.switchAudit(SwitchAudit(isOn: isOn, by: author)))
-        if case .failed(let failure) = outcome { throw CommandFailure(description: "the audit trail was not switched: \(failure); try again") }
+        if case .failed(let failure) = outcome {
+            throw CommandFailure(description: "the audit trail was not switched: \(failure); try again")
+        }
         // Wait until this node is recording, so that this request itself is audited.
         if isOn, let recording = node.trail?.recording { await follower?.poll { recording.isOn } }
     }
@@ -70,7 +72,9 @@ struct SwitchHandler: Sendable {
     /// Waits for all nodes to confirm. A node that does not confirm "on" starts recording anyway once its lease
     /// expires.
     private func wait() async throws -> SwitchReport {
-        guard let position = try node.store.auditSwitch() else { throw CommandFailure(description: "the audit trail was never switched") }
+        guard let position = try node.store.auditSwitch() else {
+            throw CommandFailure(description: "the audit trail was never switched")
+        }
         let deadline = ContinuousClock.now + .seconds(position.isOn ? RecordingState.leaseSeconds + 1 : 3)
         follower?.triggerCheck()
         while true {
@@ -89,7 +93,9 @@ struct SwitchHandler: Sendable {
     /// status` would contradict the command.
     private func waitForFindingToClear() async throws {
         let deadline = ContinuousClock.now + .seconds(3)
-        while .now < deadline, (try? await node.statusReport())?.findings.contains(where: { $0.code == "audit-off" }) == true {
+        while .now < deadline,
+            (try? await node.statusReport())?.findings.contains(where: { $0.code == "audit-off" }) == true
+        {
             try await Task.sleep(for: .milliseconds(100))
         }
     }
@@ -101,6 +107,7 @@ extension SwitchReport.Member {
             self.init(node: id, state: .unconfirmed, recording: nil)
             return
         }
-        self.init(node: id, state: status.auditSwitchIndex == nil ? .ownSetting : .follows, recording: status.audit != "off")
+        self.init(
+            node: id, state: status.auditSwitchIndex == nil ? .ownSetting : .follows, recording: status.audit != "off")
     }
 }

@@ -28,7 +28,8 @@ struct AuditFindings {
         let command = "conclave audit on --data-dir DIRECTORY"
         return Finding(
             "audit-off", .warning, text: "The audit trail is off, so nobody can tell who has read or changed a secret.",
-            advice: node.member.node.board.featureLevel >= .v0_9 ? command : "Finish the upgrade to release 0.9.0 on all nodes. Then: \(command)",
+            advice: node.member.node.board.featureLevel >= .v0_9
+                ? command : "Finish the upgrade to release 0.9.0 on all nodes. Then: \(command)",
             since: position?.since)
     }
 
@@ -36,15 +37,19 @@ struct AuditFindings {
         guard trail.recording.isOn, let reason = trail.failure else { return nil }
         let consequence = trail.isStrict ? "It refuses all calls." : "It answers calls without a record."
         return Finding(
-            "audit-failing", .critical, subject: name, text: "The node cannot write its audit trail: \(reason). \(consequence)",
-            advice: "Free space on the disk of audit/ in the data directory of \(name), or fix that disk. The node then continues by itself.")
+            "audit-failing", .critical, subject: name,
+            text: "The node cannot write its audit trail: \(reason). \(consequence)",
+            advice:
+                "Free space on the disk of audit/ in the data directory of \(name), or fix that disk. The node then continues by itself."
+        )
     }
 
     private func damaged(_ trail: Trail) -> Finding? {
         guard trail.damage.isKnown else { return nil }
         return Finding(
             "audit-damaged", .critical, subject: name,
-            text: "Records of the node's audit trail were changed or removed, or cannot be read. 'conclave audit verify' names them.",
+            text:
+                "Records of the node's audit trail were changed or removed, or cannot be read. 'conclave audit verify' names them.",
             advice: "conclave audit repair --data-dir ITS_DIRECTORY")
     }
 
@@ -53,7 +58,10 @@ struct AuditFindings {
         let setting = forwarder.sink.setting
         return Finding(
             "audit-not-forwarded", .warning, subject: "\(forwarder.sink.name) of \(name)",
-            text: "The node cannot forward its audit trail: \(reason). It keeps the records, which fill its disk in the end.",
-            advice: "Fix the receiver that the setting '\(setting)' of \(name) names, or correct the setting. The node retries by itself.")
+            text:
+                "The node cannot forward its audit trail: \(reason). It keeps the records, which fill its disk in the end.",
+            advice:
+                "Fix the receiver that the setting '\(setting)' of \(name) names, or correct the setting. The node retries by itself."
+        )
     }
 }

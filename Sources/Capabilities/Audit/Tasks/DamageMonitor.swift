@@ -29,7 +29,9 @@ struct DamageMonitor: Sendable {
                 trail.damage.endCheck(foundDamage: try await findsDamage(isThrottled: !isAwaited))
             } catch {
                 if Task.isCancelled { return }
-                if !trail.damage.isKnown { logger.warning("the audit trail cannot be read", metadata: ["error": "\(error)"]) }
+                if !trail.damage.isKnown {
+                    logger.warning("the audit trail cannot be read", metadata: ["error": "\(error)"])
+                }
                 trail.reportDamage()
             }
             endedAt = .now

@@ -34,7 +34,8 @@ package final class NodeAudit: Sendable {
 
     /// - Parameter opening: The audit records of how the node's keys were opened at startup.
     package init(
-        _ trail: Trail, _ settings: AuditSettings, opening: [AuditRecord], beside copier: TrailCopier, in directory: DataDirectory, logger: Logger
+        _ trail: Trail, _ settings: AuditSettings, opening: [AuditRecord], beside copier: TrailCopier,
+        in directory: DataDirectory, logger: Logger
     ) async {
         let member = copier.member
         let store = copier.store
@@ -44,21 +45,30 @@ package final class NodeAudit: Sendable {
         self.logger = logger
         recorder = CallRecorder(trail, keeping: settings.retention, cluster: AuditHandler(copier: copier))
         forwarders = settings.sinks.map { Forwarder(to: $0, from: trail, in: directory) }
-        follower = SwitchFollower(trail, settings, startupRecords: opening, member: member, store: store, logger: logger)
+        follower = SwitchFollower(
+            trail, settings, startupRecords: opening, member: member, store: store, logger: logger)
         start { await self.runTicker() }
         if trail.recording.isOn { await follower.start(after: nil) }
         start { await self.follower.run() }
         start { await DamageMonitor(trail: trail, node: member.node.id, store: store, logger: logger).run() }
         start { await self.runAnchoring() }
         start { await self.runHousekeeping(to: settings.retention) }
-        for forwarder in forwarders { start { await forwarder.run(node: self.member.node.id.raw, region: self.store.scope.region, logger: logger) } }
+        for forwarder in forwarders {
+            start {
+                await forwarder.run(node: self.member.node.id.raw, region: self.store.scope.region, logger: logger)
+            }
+        }
     }
 
-    private func start(_ job: @escaping @Sendable () async -> Void) { tasks.withLock { $0.append(Task { await job() }) } }
+    private func start(_ job: @escaping @Sendable () async -> Void) {
+        tasks.withLock { $0.append(Task { await job() }) }
+    }
 
     /// Call this before the node serves. Unless a majority soon confirms that the trail is off, the node records its
     /// calls until one does.
-    package func awaitSwitchState() async { await follower.poll { trail.recording.isOn || !trail.recording.isRecordingCalls } }
+    package func awaitSwitchState() async {
+        await follower.poll { trail.recording.isOn || !trail.recording.isRecordingCalls }
+    }
 
     /// Call this after the last API call and before the node closes. Waits up to half a second for the last head to be
     /// anchored, and up to five seconds for the last records to be archived.
@@ -70,7 +80,8 @@ package final class NodeAudit: Sendable {
         func isUnanchored() -> Bool { anchoredCount.load(ordering: .relaxed) < trail.head.count }
         for turn in 0..<500 where (turn < 50 && isUnanchored()) || forwarders.contains(where: \.hasPendingBatch) {
             // Avoids Task.sleep, which never wakes under libfaketime; tests use that to move a node's clock.
-            try? await MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
+            try? await MultiThreadedEventLoopGroup.singleton.any().scheduleTask(in: .milliseconds(10)) {}.futureResult
+                .get()
         }
         for task in tasks.withLock({ $0 }) { task.cancel() }
         trail.close()
@@ -87,8 +98,10 @@ package final class NodeAudit: Sendable {
             let facts = member.node.board.facts
             if trail.recording.isOn, let leader = facts.leader, facts.term != term {
                 term = facts.term
-                trail.recordEvent(AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(facts.term.raw)"]).with(.ok))
-                    .whenComplete { _ in self.anchorWakeups.continuation.yield() }
+                trail.recordEvent(
+                    AuditFields(.act, "LeaderChanged", ["leader": "\(leader)", "term": "\(facts.term.raw)"]).with(.ok)
+                )
+                .whenComplete { _ in self.anchorWakeups.continuation.yield() }
             } else {
                 anchorWakeups.continuation.yield()
             }
@@ -111,8 +124,13 @@ package final class NodeAudit: Sendable {
                 if hasMore { anchorWakeups.continuation.yield() }
                 guard let loss else { continue }
                 trail.reportDamage()
-                logger.error("records of the audit trail were changed or removed before this node started", metadata: ["records": "\(loss)"])
-                trail.recordEvent(AuditFields(.act, "AuditRecordsLost", ["from": "\(loss.lowerBound)", "through": "\(loss.upperBound)"]).with(.failed))
+                logger.error(
+                    "records of the audit trail were changed or removed before this node started",
+                    metadata: ["records": "\(loss)"])
+                trail.recordEvent(
+                    AuditFields(
+                        .act, "AuditRecordsLost", ["from": "\(loss.lowerBound)", "through": "\(loss.upperBound)"]
+                    ).with(.failed))
             } catch {
                 // Debug level only: a cluster that accepts no writes is reported elsewhere, and a metric shows the
                 // backlog.
@@ -131,15 +149,24 @@ package final class NodeAudit: Sendable {
             let hour: Int64? = clock.verdict == .confirmed ? WallClock.seconds / 3_600 : nil
             // While the trail is off, its files are only measured, not packed or deleted.
             let isOn = trail.recording.isOn
-            let now = (count: trail.head.count, needed: isOn ? forwarders.map(\.next).reduce(anchored, min) : 0, hour: hour)
+            let now = (
+                count: trail.head.count, needed: isOn ? forwarders.map(\.next).reduce(anchored, min) : 0, hour: hour
+            )
             if let last, last == now { continue }
             do {
                 try await runBlocking { [self] in
-                    func isConfirmed(_ time: Int64) -> Bool { clock.verdict(on: Timestamp(millisecondsSince1970: time)) == .confirmed }
+                    func isConfirmed(_ time: Int64) -> Bool {
+                        clock.verdict(on: Timestamp(millisecondsSince1970: time)) == .confirmed
+                    }
                     // Pruning must still run if packing fails for lack of space.
-                    let packing = Result { if isOn { try trail.pack(with: try store.level() >= .v0_8 ? .zstd : .zlib, isConfirmed: isConfirmed) } }
+                    let packing = Result {
+                        if isOn {
+                            try trail.pack(with: try store.level() >= .v0_8 ? .zstd : .zlib, isConfirmed: isConfirmed)
+                        }
+                    }
                     let remainingByteCount = try trail.prune(
-                        to: retention, keepingFrom: now.needed, on: MultiThreadedEventLoopGroup.singleton.any(), isConfirmed: isConfirmed)
+                        to: retention, keepingFrom: now.needed, on: MultiThreadedEventLoopGroup.singleton.any(),
+                        isConfirmed: isConfirmed)
                     let unpacked = try trail.unpackedByteCount()
                     byteCounts.withLock { $0 = (remainingByteCount, unpacked) }
                     try packing.get()
@@ -147,7 +174,9 @@ package final class NodeAudit: Sendable {
                 wasFailing = false
                 last = now
             } catch {
-                if !wasFailing { logger.warning("the audit trail is using its reserved space", metadata: ["error": "\(error)"]) }
+                if !wasFailing {
+                    logger.warning("the audit trail is using its reserved space", metadata: ["error": "\(error)"])
+                }
                 wasFailing = true
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil
@@ -157,28 +186,43 @@ package final class NodeAudit: Sendable {
 
     func addMetrics(to page: inout MetricsPage) {
         let count = trail.head.count
-        page.add("conclave_audit_records_total", .counter, "Records that this node has ever written to its audit trail.", count)
-        page.add("conclave_audit_failing", .gauge, "1 while the audit trail cannot be written.", trail.isFailing ? 1 : 0)
-        page.add("conclave_audit_missed_records_total", .counter, "Records that could not be written.", trail.missedCount)
-        page.add("conclave_audit_counted_calls_total", .counter, "Refused calls beyond their share of the trail.", recorder.countedCallCount)
-        let (packed, unpacked) = byteCounts.withLock { $0 }
-        page.add("conclave_audit_bytes", .gauge, "Size of all files of the audit trail, with its reserve.", packed + unpacked)
-        page.add("conclave_audit_compressed_bytes", .gauge, "Size of the trail's compressed files, which audit-keep-bytes limits.", packed)
-        page.add("conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.", count - min(count, anchoredCountInState))
         page.add(
-            "conclave_audit_unforwarded_records", .gauge, "Records that the syslog server, the sink or the archive has not confirmed.",
+            "conclave_audit_records_total", .counter, "Records that this node has ever written to its audit trail.",
+            count)
+        page.add(
+            "conclave_audit_failing", .gauge, "1 while the audit trail cannot be written.", trail.isFailing ? 1 : 0)
+        page.add(
+            "conclave_audit_missed_records_total", .counter, "Records that could not be written.", trail.missedCount)
+        page.add(
+            "conclave_audit_counted_calls_total", .counter, "Refused calls beyond their share of the trail.",
+            recorder.countedCallCount)
+        let (packed, unpacked) = byteCounts.withLock { $0 }
+        page.add(
+            "conclave_audit_bytes", .gauge, "Size of all files of the audit trail, with its reserve.", packed + unpacked
+        )
+        page.add(
+            "conclave_audit_compressed_bytes", .gauge,
+            "Size of the trail's compressed files, which audit-keep-bytes limits.", packed)
+        page.add(
+            "conclave_audit_unanchored_records", .gauge, "Records that the cluster does not know of yet.",
+            count - min(count, anchoredCountInState))
+        page.add(
+            "conclave_audit_unforwarded_records", .gauge,
+            "Records that the syslog server, the sink or the archive has not confirmed.",
             forwarders.map { (labels: [("to", $0.sink.name)], value: count + 1 - min(count + 1, $0.next)) })
     }
 }
 
 extension Trail {
     package convenience init(
-        of node: NodeID, in directory: DataDirectory, _ settings: AuditSettings, store: StateStore, keyring: Keyring, logger: Logger
+        of node: NodeID, in directory: DataDirectory, _ settings: AuditSettings, store: StateStore, keyring: Keyring,
+        logger: Logger
     ) throws {
         let key = keyring.trailKey(of: node)
         let anchored = try store.auditAnchor(of: node).head.count
         try self.init(
             path: directory.auditDirectory, key: key, anchored: anchored, failureMode: settings.failureMode,
-            recording: try RecordingState(of: node, settings, store: store), logger: logger, clock: { WallClock.now.millisecondsSince1970 })
+            recording: try RecordingState(of: node, settings, store: store), logger: logger,
+            clock: { WallClock.now.millisecondsSince1970 })
     }
 }

@@ -25,7 +25,9 @@ struct BackupHandler: Sendable {
             }
             return Answer(json: status)
         case .schedule(let seconds, let count):
-            try await change(.schedule(seconds > 0 ? BackupSchedule(intervalSeconds: seconds, keptCount: count) : nil), at: WallClock.now)
+            try await change(
+                .schedule(seconds > 0 ? BackupSchedule(intervalSeconds: seconds, keptCount: count) : nil),
+                at: WallClock.now)
             return Answer()
         case .drill:
             try await member.catchUp()
@@ -35,7 +37,9 @@ struct BackupHandler: Sendable {
             do { proof = try await snapshots.testRestore(record) } catch {
                 // Record the failure cluster-wide only if the snapshot cannot be restored, not if this node merely
                 // cannot reach it.
-                if !(error is CancellationError), record.saves.doneAt != nil, (try? await snapshots.check(record)) != nil {
+                if !(error is CancellationError), record.saves.doneAt != nil,
+                    (try? await snapshots.check(record)) != nil
+                {
                     try? await change(.failed(.proof, on: member.node.id, error), at: now)
                 }
                 return Answer(error: "\(error)")
@@ -52,7 +56,9 @@ struct BackupHandler: Sendable {
             var mutation = try Mutation(decoding: [UInt8](encoded).span.bytes, schema: snapshots.store.schema)
             mutation.origin = nil
             let outcome = try await member.handle.submit(mutation)
-            AuditRecordBuilder.current?.add { if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) } }
+            AuditRecordBuilder.current?.add {
+                if case .failed = outcome { $0 = $0.with(.failed) } else { $0.add(outcome, of: mutation.command) }
+            }
             return Answer(body: SecretBytes(copying: outcome.encode().span.bytes))
         }
     }

@@ -23,7 +23,8 @@ enum BackupRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .status, .seals: nil
-        case .schedule(let seconds, let count): AuditFields(.write, "ScheduleSnapshots", ["intervalSeconds": "\(seconds)", "keep": "\(count)"])
+        case .schedule(let seconds, let count):
+            AuditFields(.write, "ScheduleSnapshots", ["intervalSeconds": "\(seconds)", "keep": "\(count)"])
         case .drill: AuditFields(.write, "DrillSnapshot")
         }
     }

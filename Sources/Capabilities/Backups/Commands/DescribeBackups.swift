@@ -11,9 +11,12 @@ struct DescribeBackups: AdminQuery {
     static let requiresQuorum = false
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> BackupStatus {
-        try viewer.requireCluster("Snapshots hold all accounts, so only callers of the cluster's account see their schedule.")
+        try viewer.requireCluster(
+            "Snapshots hold all accounts, so only callers of the cluster's account see their schedule.")
         return BackupStatus(try node.store.backups())
     }
 
-    func send(_ node: AdminClient) throws -> BackupStatus { try JSONText.value(BackupStatus.self, from: try node.sendRequest(BackupRequest.status)) }
+    func send(_ node: AdminClient) throws -> BackupStatus {
+        try JSONText.value(BackupStatus.self, from: try node.sendRequest(BackupRequest.status))
+    }
 }

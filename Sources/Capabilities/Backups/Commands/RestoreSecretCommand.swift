@@ -39,7 +39,9 @@ extension SnapshotCommands {
             let keyFile = try directory.sealKeyFile(flag: seal.sealKeyFile)
             let keyring = try AdminClient(directory: directory).keyring(keyFile: keyFile)
             let target = try newName.map { text throws(CommandFailure) in
-                guard let name = SecretName(text) else { throw CommandFailure(description: "'\(text)' (--as) cannot be the name of a secret") }
+                guard let name = SecretName(text) else {
+                    throw CommandFailure(description: "'\(text)' (--as) cannot be the name of a secret")
+                }
                 return name
             }
             let snapshot = try await SnapshotSource(text: file, s3: s3).fetch(
@@ -48,7 +50,9 @@ extension SnapshotCommands {
             let backup = try await open(snapshot.path, for: keyring, keyFile: keyFile)
             let progress = ProgressLine("Reading the snapshot")
             defer { progress.end() }
-            let store = try StateStore.scratch(backup, in: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault, schema: Main.schema).store
+            let store = try StateStore.scratch(
+                backup, in: directory.path, keepingFree: NodeData.reserveFreeByteCountDefault, schema: Main.schema
+            ).store
             let saved = try find(in: store, from: snapshot.address)
             let status = try node.status().status
             // During a rotation the keyring has two sets of keys, and only the node knows which is in use.
@@ -68,7 +72,8 @@ extension SnapshotCommands {
             FileHandles.print(
                 node.format == .json
                     ? JSONText.line(Restored(arn: arn.description, versions: count, lost: lost == 0 ? nil : lost))
-                    : "Restored '\(arn.name.rawValue)' with \(count) version\(count == 1 ? "" : "s"): \(arn)\n\(remark)")
+                    : "Restored '\(arn.name.rawValue)' with \(count) version\(count == 1 ? "" : "s"): \(arn)\n\(remark)"
+            )
         }
 
         /// Opens the snapshot with the given seal, with one of this node's seals, or else with the cluster's current
@@ -81,8 +86,11 @@ extension SnapshotCommands {
                         "'\(file)' is of cluster \(found), and this one is \(keyring.clusterID); restore it as a cluster of its own, "
                         + "and copy the secret from there")
             }
-            if seal.isKeyFileOverridden { return try Backup(path: path, seal: try await seal.key(for: sealed, keyFile: keyFile)) }
-            let key = await SealKeyProvider(keyFile: keyFile, clusterID: keyring.clusterID).key(among: keyring.seals, opening: sealed)
+            if seal.isKeyFileOverridden {
+                return try Backup(path: path, seal: try await seal.key(for: sealed, keyFile: keyFile))
+            }
+            let key = await SealKeyProvider(keyFile: keyFile, clusterID: keyring.clusterID).key(
+                among: keyring.seals, opening: sealed)
             return try Backup(path: path, seal: key, else: keyring)
         }
 
@@ -91,11 +99,15 @@ extension SnapshotCommands {
             switch SecretIdentifier(name, in: store.scope) {
             case .name(let name): found = try store.wholeSecrets(named: name)
             case .arn(let arn):
-                found = try [store.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap { $0 }.filter { $0.arn == arn }
-            case .partialARN(let account, let name): found = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
+                found = try [store.wholeSecret(SecretKey(account: arn.account, name: arn.name))].compactMap { $0 }
+                    .filter { $0.arn == arn }
+            case .partialARN(let account, let name):
+                found = try [store.wholeSecret(SecretKey(account: account, name: name))].compactMap { $0 }
             case .elsewhere, .invalid: found = []
             }
-            guard let secret = found.first else { throw CommandFailure(description: "'\(file)' has no secret '\(name)'") }
+            guard let secret = found.first else {
+                throw CommandFailure(description: "'\(file)' has no secret '\(name)'")
+            }
             guard found.count == 1 else {
                 throw CommandFailure(
                     description: "'\(file)' has a secret '\(name)' in \(found.count) accounts; give the ARN of one: "

@@ -25,12 +25,18 @@ struct RestoreSource {
     private let content: Content
 
     /// - Parameter target: The new data directory.
-    init(_ arguments: SnapshotArguments, isSalvage: Bool, _ seal: SealOptions, sealKeyFile: String, beside target: String, _ schema: Schema)
+    init(
+        _ arguments: SnapshotArguments, isSalvage: Bool, _ seal: SealOptions, sealKeyFile: String,
+        beside target: String, _ schema: Schema
+    )
         async throws
     {
         let directory = DataDirectory(path: arguments.file)
         if directory.hasNode {
-            guard isSalvage else { throw CommandFailure(description: "'\(directory.path)' is a node's data directory; to read that, add --salvage") }
+            guard isSalvage else {
+                throw CommandFailure(
+                    description: "'\(directory.path)' is a node's data directory; to read that, add --salvage")
+            }
             try directory.lock()
             key = try await seal.key(for: [try SealedKeyring(path: directory.keyringFile)], keyFile: sealKeyFile)
             keyring = try Keyring.open(path: directory.keyringFile, seal: key)
@@ -40,7 +46,10 @@ struct RestoreSource {
             return
         }
         if isSalvage, directory.path.hasSuffix("data.mdb") || access(directory.path + "/data.mdb", F_OK) == 0 {
-            throw CommandFailure(description: "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys")
+            throw CommandFailure(
+                description:
+                    "'\(directory.path)' is only the state of a node; give its whole data directory, which has the keys"
+            )
         }
         let snapshot = try await arguments.source.fetch(into: Self.downloadDirectory(beside: target))
         let backup: Backup
@@ -62,7 +71,8 @@ struct RestoreSource {
     /// Returns the directory for a download: the data directory if it exists, otherwise its parent.
     private static func downloadDirectory(beside directory: String) -> String {
         guard access(directory, F_OK) != 0 else { return directory }
-        return (directory.hasPrefix("/") ? "/" : "./") + directory.split(separator: "/").dropLast().joined(separator: "/")
+        return (directory.hasPrefix("/") ? "/" : "./")
+            + directory.split(separator: "/").dropLast().joined(separator: "/")
     }
 
     /// Loads the state into an empty store.

@@ -42,7 +42,10 @@ struct SecretRestoration {
 
     func run() throws -> (arn: SecretARN, versionCount: Int) {
         let record = secret.record
-        try change(.createSecret(CreateSecret(secret: reference, description: record.description, tags: record.tags ?? [], type: record.type)))
+        try change(
+            .createSecret(
+                CreateSecret(
+                    secret: reference, description: record.description, tags: record.tags ?? [], type: record.type)))
         do {
             if let policy = secret.policy { try change(.putResourcePolicy(reference, policy: policy)) }
             let versions = try usableVersions()
@@ -52,14 +55,17 @@ struct SecretRestoration {
             do { try change(.deleteSecret(reference, .immediately)) } catch let second {
                 throw CommandFailure(
                     description:
-                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(second). Delete it, then try again")
+                        "'\(name.rawValue)' was only partly restored: \(error); the rollback failed too: \(second). Delete it, then try again"
+                )
             }
             throw error
         }
     }
 
     private var arn: SecretARN {
-        SecretARN(partition: secret.arn.partition, region: secret.arn.region, account: account, name: reference.name, suffix: reference.suffix)
+        SecretARN(
+            partition: secret.arn.partition, region: secret.arn.region, account: account, name: reference.name,
+            suffix: reference.suffix)
     }
 
     private struct Version {
@@ -76,14 +82,19 @@ struct SecretRestoration {
         let scope = ARNScope(partition: arn.partition, region: arn.region)
         var versions: [Version] = []
         try secret.open(with: oldKeys) { version, bytes in
-            let key = secret.material(of: version.id).flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(in: scope)
-            versions.append(Version(id: version.id, labels: version.labels, value: (version.kind, bytes), key: key ?? "", author: version.author))
+            let key = secret.material(of: version.id).flatMap { KeyGeneration(reference: $0.reference) }?.key.arn(
+                in: scope)
+            versions.append(
+                Version(
+                    id: version.id, labels: version.labels, value: (version.kind, bytes), key: key ?? "",
+                    author: version.author))
         }
         for key in Set(versions.map(\.key)) where !key.isEmpty {
             do { try use(key: key) } catch is MissingKey { versions.removeAll { $0.key == key } }
         }
         if let current = secret.record.version(labelled: .current), !versions.contains(where: { $0.id == current.id }) {
-            throw CommandFailure(description: "'\(name.rawValue)' cannot be restored: the KMS key of its current version is deleted")
+            throw CommandFailure(
+                description: "'\(name.rawValue)' cannot be restored: the KMS key of its current version is deleted")
         }
         return versions
     }
@@ -92,36 +103,49 @@ struct SecretRestoration {
     private func write(_ versions: [Version]) throws {
         let plan = VersionPlan(versions.map { $0.labels.map(\.rawValue) })
         let needsKeys = secret.record.hasOwnKey || versions.contains { !$0.key.isEmpty }
-        if !needsKeys, let name = secret.record.kmsKeyID { try change(.updateSecret(UpdateSecret(secret: reference, kmsKeyID: name))) }
+        if !needsKeys, let name = secret.record.kmsKeyID {
+            try change(.updateSecret(UpdateSecret(secret: reference, kmsKeyID: name)))
+        }
         let cipher = ValueCipher(keyring) { [level] in level }
         for write in plan.writes {
             let old = versions[write.place]
             let now = WallClock.now
             if needsKeys { try use(key: old.key) }
-            let version = cipher.newVersion(old.id, old.value, of: arn, at: now, under: secret.material(of: old.id), by: old.author)
-            try change(.putSecretValue(PutSecretValue(secret: reference, version: version, stages: write.labels.map { StagingLabel($0) })), at: now)
+            let version = cipher.newVersion(
+                old.id, old.value, of: arn, at: now, under: secret.material(of: old.id), by: old.author)
+            try change(
+                .putSecretValue(
+                    PutSecretValue(secret: reference, version: version, stages: write.labels.map { StagingLabel($0) })),
+                at: now)
         }
         if needsKeys { try use(key: secret.record.kmsKeyID ?? "") }
         if let borrower = plan.removePreviousFrom {
             let label = StagingLabel(VersionPlan.previousLabel)
             let id = versions[borrower].id
             let lender = plan.restorePreviousTo.map { versions[$0].id }
-            try change(.updateSecretVersionStage(UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
+            try change(
+                .updateSecretVersionStage(
+                    UpdateSecretVersionStage(secret: reference, stage: label, moveTo: lender, removeFrom: id)))
         }
     }
 
     private struct MissingKey: Error, CustomStringConvertible {
         let name: String
 
-        var description: String { "the secret names the KMS key \(name), which the cluster does not have any more; if it is an alias, make it again" }
+        var description: String {
+            "the secret names the KMS key \(name), which the cluster does not have any more; if it is an alias, make it again"
+        }
     }
 
-    private func use(key: String) throws { try change(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: reference, kmsKeyID: key)))) }
+    private func use(key: String) throws {
+        try change(.changeSecretKey(ChangeSecretKey(UpdateSecret(secret: reference, kmsKeyID: key))))
+    }
 
     private func change(_ command: Command, at time: Timestamp = WallClock.now) throws {
         // The node sets the real level. It may run the previous release, which cannot decode a level newer than its
         // own.
-        let mutation = Mutation(account: account, at: time, keyTerm: keyring.currentTerm, level: .v0_1, command: command)
+        let mutation = Mutation(
+            account: account, at: time, keyTerm: keyring.currentTerm, level: .v0_1, command: command)
         let outcome = try propose(mutation)
         guard case .failed(let failure) = outcome else { return }
         if failure == .accessChanged, case .changeSecretKey(let change)? = command.value as? SecretCommand {

@@ -15,7 +15,8 @@ enum SnapshotCommands {
             CommandConfiguration(
                 commandName: "snapshot", abstract: "Save the cluster to a snapshot file, and restore it from one.",
                 subcommands: [
-                    Save<Main>.self, Restore<Main>.self, RestoreSecret<Main>.self, Inspect<Main>.self, Schedule.self, List.self, Drill.self,
+                    Save<Main>.self, Restore<Main>.self, RestoreSecret<Main>.self, Inspect<Main>.self, Schedule.self,
+                    List.self, Drill.self,
                 ])
         }
     }
@@ -44,7 +45,9 @@ extension LocalSnapshot {
         } catch KeyringError.wrongSeal {
             let given = seal.isKeyFileOverridden ? "that seal" : "the key in '\(sealKeyFile)'"
             let names = Set(sealed.flatMap(\.labels).map(\.name)).sorted().joined(separator: ", ")
-            let wanted = names == SealLabel.first.name ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
+            let wanted =
+                names == SealLabel.first.name
+                ? "the seal key of a node that was in the cluster then" : "one of its seals: \(names)"
             throw CommandFailure(description: "\(given) does not open '\(address)'; give \(wanted)")
         } catch KeyringError.notAuthentic {
             throw CommandFailure(description: "the keys in '\(address)' were altered; use another copy")
@@ -52,14 +55,17 @@ extension LocalSnapshot {
     }
 
     /// Unseals the snapshot and verifies its entire content.
-    func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (backup: Backup, key: SealKey, report: SnapshotReport) {
+    func verified(by seal: SealOptions, sealKeyFile: String, schema: Schema) async throws -> (
+        backup: Backup, key: SealKey, report: SnapshotReport
+    ) {
         let (backup, key) = try await opened(by: seal, sealKeyFile: sealKeyFile)
         let progress = ProgressLine("Checking the snapshot")
         defer { progress.end() }
         do { return (backup, key, SnapshotReport(try backup.verify(schema: schema), file: address)) } catch {
             guard file != nil else { throw error }
             // Name the downloaded object, since the operator may have given only a prefix.
-            throw CommandFailure(description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
+            throw CommandFailure(
+                description: "'\(address)': \(error) ('conclave operator snapshot list' shows the others)")
         }
     }
 }
@@ -96,7 +102,9 @@ struct SnapshotReport: Encodable {
             + "\(bytes) bytes, SHA-256 \(sha256)."
     }
 
-    func text(_ format: OutputFormat, _ prefix: String) -> String { format == .json ? JSONText.line(self) : "\(prefix) \(sentence)\n" }
+    func text(_ format: OutputFormat, _ prefix: String) -> String {
+        format == .json ? JSONText.line(self) : "\(prefix) \(sentence)\n"
+    }
 }
 
 extension SnapshotCommands {
@@ -134,7 +142,8 @@ extension SnapshotCommands {
             let client = AdminClient(directory: directory)
             let keyring = try client.keyring(keyFile: try directory.sealKeyFile(flag: sealKeyFile))
             let seals = client.rootSeals()
-            let keysRotatedError = CommandFailure(description: "the cluster got new keys just as the snapshot began, so it is not saved; try again")
+            let keysRotatedError = CommandFailure(
+                description: "the cluster got new keys just as the snapshot began, so it is not saved; try again")
             guard seals.allSatisfy(keyring.matchesRootKey) else { throw keysRotatedError }
             let progress = ProgressLine("Saving the snapshot")
             defer { progress.end() }
@@ -155,7 +164,8 @@ extension SnapshotCommands {
                 case .stream(let output):
                     let image = try client.open(ClusterRequest.snapshot(isLocal: isLocal))
                     let report = SnapshotReport(
-                        try Backup.send(image: image.descriptor, to: output, keyring: keyring, seals: seals, schema: Main.schema),
+                        try Backup.send(
+                            image: image.descriptor, to: output, keyring: keyring, seals: seals, schema: Main.schema),
                         file: file)
                     progress.end()
                     // Report on standard error, because the snapshot may have gone to standard output.
@@ -185,11 +195,13 @@ extension SnapshotCommands {
         func run() async throws {
             let path = try DataDirectory.givenSealKeyFile(flag: seal.sealKeyFile)
             guard path != nil || seal.isKeyFileOverridden else {
-                throw CommandFailure(description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
+                throw CommandFailure(
+                    description: "no seal key: give --seal-key-file, CONCLAVE_SEAL_KEY_FILE, --shares or --seal")
             }
             let snapshot = try await arguments.source.fetch(into: EnvironmentVariables.text("TMPDIR") ?? "/tmp")
             defer { withExtendedLifetime(snapshot) {} }
-            let report = try await snapshot.verified(by: seal, sealKeyFile: path ?? "seal.key", schema: Main.schema).report
+            let report = try await snapshot.verified(by: seal, sealKeyFile: path ?? "seal.key", schema: Main.schema)
+                .report
             FileHandles.print(report.text(arguments.format, "Whole:"))
         }
     }

@@ -35,9 +35,12 @@ struct ListSnapshots: AdminQuery {
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         try viewer.requireCluster("Snapshots hold all accounts, so only callers of the cluster's account list them.")
         guard let store = node.prepared(BackupSettings.self).store else { return Answer(directory: nil) }
-        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in nextToken.map { entry.sortKey < $0 } ?? true }
+        let rest = try await Self.all(in: store, of: node.store.keyring.clusterID).filter { entry in
+            nextToken.map { entry.sortKey < $0 } ?? true
+        }
         let page = Array(rest.prefix(Self.snapshotsPerPage))
-        return Answer(directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.sortKey : nil)
+        return Answer(
+            directory: store.address, snapshots: page, nextToken: rest.count > page.count ? page.last?.sortKey : nil)
     }
 
     func send(_ node: AdminClient) throws -> Answer { try node.query(self) }
@@ -47,7 +50,9 @@ struct ListSnapshots: AdminQuery {
     /// - Parameter cluster: A cluster ID, or nil to include all clusters.
     static func all(in store: any SnapshotStore, of cluster: String?) async throws -> [Snapshot] {
         try await store.list(SnapshotName.commonPrefix(cluster: cluster))
-            .compactMap { name, byteCount in SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) } }
+            .compactMap { name, byteCount in
+                SnapshotName.time(in: name).map { Snapshot(file: name, savedAt: $0, bytes: byteCount) }
+            }
             .sorted { $0.sortKey > $1.sortKey }
     }
 }
@@ -75,9 +80,11 @@ extension SnapshotCommands {
         }
 
         private func list(_ address: String) async throws -> ListSnapshots.Answer {
-            let folder = S3Folder(try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.read())
+            let folder = S3Folder(
+                try RawSetting(text: address, origin: "the address").parse(S3Address.parse), try s3.read())
             let store = S3Store(folder: folder, scratchDirectory: ".", spareByteCount: 0)
-            return ListSnapshots.Answer(directory: store.address, snapshots: try await ListSnapshots.all(in: store, of: nil))
+            return ListSnapshots.Answer(
+                directory: store.address, snapshots: try await ListSnapshots.all(in: store, of: nil))
         }
 
         private func askNode() async throws -> ListSnapshots.Answer {
@@ -95,7 +102,9 @@ extension SnapshotCommands {
             guard let directory = all.directory else {
                 return "The node has no snapshot-directory and no snapshot-url, so it saves no scheduled snapshots.\n"
             }
-            guard !all.snapshots.isEmpty else { return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n" }
+            guard !all.snapshots.isEmpty else {
+                return "'\(directory)' has no scheduled snapshot\(address == nil ? " of this cluster" : "").\n"
+            }
             let rows = all.snapshots.map { [$0.savedAt, "\($0.bytes)", "\(directory)/\($0.file)".asOneLine] }
             return TextTable.text(["SAVED", "BYTES", "FILE"], rows)
         }

@@ -30,7 +30,8 @@ extension SnapshotCommands {
     struct Restore<Main: Program>: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
             CommandConfiguration(
-                commandName: "restore", abstract: "Make the first node of a new cluster from a snapshot, on any machine.",
+                commandName: "restore",
+                abstract: "Make the first node of a new cluster from a snapshot, on any machine.",
                 discussion: """
                     Secrets, access keys and the certificate authority are as they were when the snapshot was taken; what changed later is lost, \
                     and what was deleted later is back. Nodes of the old cluster do not belong to the new one: let new ones join. The new node \
@@ -45,11 +46,16 @@ extension SnapshotCommands {
         }
 
         @OptionGroup var arguments: SnapshotArguments
-        @Option(help: "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR)")
+        @Option(
+            help:
+                "Directory for everything the node stores; it is created, or empty but for the seal key. (or CONCLAVE_DATA_DIR)"
+        )
         var dataDir: String?
         @Flag(
             name: .customLong("salvage"),
-            help: "Keep what is readable of a damaged snapshot, or of a stopped node's data directory given in its place, and list what is lost.")
+            help:
+                "Keep what is readable of a damaged snapshot, or of a stopped node's data directory given in its place, and list what is lost."
+        )
         var isSalvage = false
 
         @OptionGroup var seal: SealOptions
@@ -59,32 +65,45 @@ extension SnapshotCommands {
             let directory = try DataDirectory(flag: dataDir)
             // A data directory that is being salvaged may contain its own seal key.
             let old = DataDirectory(path: arguments.file)
-            let isKeyInOld = old.hasNode && access(directory.defaultSealKeyFile, F_OK) != 0 && access(old.defaultSealKeyFile, F_OK) == 0
+            let isKeyInOld =
+                old.hasNode && access(directory.defaultSealKeyFile, F_OK) != 0
+                && access(old.defaultSealKeyFile, F_OK) == 0
             let sealPath = try (isKeyInOld ? old : directory).sealKeyFile(flag: seal.sealKeyFile)
             let node = try firstNode.read()
             // Never overwrite existing files: they may be more valuable than the snapshot.
             if let other = directory.entryNames(besides: sealPath).min() {
-                throw CommandFailure(description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
+                throw CommandFailure(
+                    description: "'\(directory.path)' is not empty (it has '\(other)'); restore into a new directory")
             }
-            let source = try await RestoreSource(arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
+            let source = try await RestoreSource(
+                arguments, isSalvage: isSalvage, seal, sealKeyFile: sealPath, beside: directory.path, Main.schema)
             let creation = try NodeDirectorySetup(in: directory, sealKeyFile: sealPath)
             let (restored, regions): (Restored, [String])
             do {
                 (restored, regions) = try await restore(source, as: node, to: directory, undo: creation.undo)
                 // The keyring file marks a directory as a node's, so it is written last.
-                try source.keyring.write(to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.isKeyFileOverridden)
+                try source.keyring.write(
+                    to: directory.keyringFile, restoredWith: source.key, isFirst: !seal.isKeyFileOverridden)
             } catch {
                 creation.undo()
                 guard let damage = error as? StateDamage else { throw error }
-                let remedy = isSalvage ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
-                throw CommandFailure(description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
+                let remedy =
+                    isSalvage
+                    ? "restore a snapshot instead" : "use another snapshot, or restore this one with --salvage"
+                throw CommandFailure(
+                    description: "'\(arguments.file)' holds a damaged state: \(damage.cause); \(remedy)")
             }
             guard arguments.format == .text else { return FileHandles.print(JSONText.line(restored)) }
             let start = directory.startCommand(sealKeyFile: sealPath, api: node.apiAddress, peers: node.peerAddress)
-            let opening = seal.shares.isGiven ? "Then open it with: conclave operator open --shares --data-dir '\(directory.path)'\n" : ""
-            let notes = opening + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n" + Self.note(on: regions)
+            let opening =
+                seal.shares.isGiven
+                ? "Then open it with: conclave operator open --shares --data-dir '\(directory.path)'\n" : ""
+            let notes =
+                opening + RotationCapability.pauseNotice(dataDirectory: "'\(directory.path)'") + "\n"
+                + Self.note(on: regions)
             let summary = source.report.map { "Restored \($0.sentence)\n" } ?? restored.salvageText
-            FileHandles.print(summary + "This is node \(restored.node), and the only one. Start it with: \(start)\n" + notes)
+            FileHandles.print(
+                summary + "This is node \(restored.node), and the only one. Start it with: \(start)\n" + notes)
         }
 
         /// Explains that replication is paused: the original cluster may still be running and replicating to the other
@@ -100,7 +119,8 @@ extension SnapshotCommands {
 
         /// - Returns: The result to print, and the names of the paired regions.
         private func restore(
-            _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory, undo: @escaping @Sendable () -> Void
+            _ source: RestoreSource, as node: FirstNode, to directory: DataDirectory,
+            undo: @escaping @Sendable () -> Void
         ) async throws -> (Restored, [String]) {
             let progress = ProgressLine(isSalvage ? "Salvaging" : "Restoring the snapshot")
             defer { progress.end() }
@@ -116,7 +136,9 @@ extension SnapshotCommands {
             let data = try NodeData(directory: directory, store: store, node: id, reserveFreeByteCount: 0)
             let key = try PrivateKey.generateP256()
             try await Refounding(data, undo: undo).begin(as: try node.record(key: key), at: WallClock.now)
-            guard let cluster = try store.clusterRecord() else { preconditionFailure("the cluster record vanished during the restore") }
+            guard let cluster = try store.clusterRecord() else {
+                preconditionFailure("the cluster record vanished during the restore")
+            }
             try NodeIdentity(first: id, key: key, of: cluster, keyring: keyring, now: WallClock.seconds)
                 .write(to: directory.identityFile, keyring: keyring)
             try TextFile.write(region + "\n", to: directory.regionFile)
@@ -140,7 +162,8 @@ extension SnapshotCommands {
 
             var salvageText: String {
                 let list = (lost ?? []).map { "  \($0.subject.asOneLine): \($0.text.asOneLine)\n" }.joined()
-                return "Salvaged \(secrets) \(secrets == 1 ? "secret" : "secrets"). " + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list)
+                return "Salvaged \(secrets) \(secrets == 1 ? "secret" : "secrets"). "
+                    + (list.isEmpty ? "No loss was found.\n" : "Losses:\n" + list)
             }
         }
     }

@@ -20,7 +20,9 @@ extension SnapshotCommands {
         @OptionGroup var node: RunningNode
         @Option(name: .customLong("every"), help: "Time between two snapshots, like 30m, 6h or 1d.")
         var interval: String?
-        @Option(name: .customLong("keep"), help: "How many snapshots to keep; older ones are deleted. (default: unchanged, or 14)")
+        @Option(
+            name: .customLong("keep"),
+            help: "How many snapshots to keep; older ones are deleted. (default: unchanged, or 14)")
         var keptCount: UInt32?
         @Flag(name: .customLong("off"), help: "Stop saving snapshots. Existing snapshots stay.")
         var isOff = false
@@ -30,15 +32,20 @@ extension SnapshotCommands {
                 throw CommandFailure(description: "--off cannot be combined with other options")
             }
             guard keptCount == nil || interval != nil else { throw CommandFailure(description: "--keep needs --every") }
-            guard keptCount != 0 else { throw CommandFailure(description: "at least one snapshot must be kept (--keep)") }
+            guard keptCount != 0 else {
+                throw CommandFailure(description: "at least one snapshot must be kept (--keep)")
+            }
             if isOff {
                 _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: 0, keptCount: 0))
                 return node.printSuccess("No snapshot is saved any more.")
             }
             if let interval {
                 let seconds = try DurationText.seconds(interval)
-                guard seconds <= 366 * 86_400 else { throw CommandFailure(description: "'\(interval)' (--every) is longer than a year") }
-                let keptCount = try keptCount ?? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self).keptCount ?? 14
+                guard seconds <= 366 * 86_400 else {
+                    throw CommandFailure(description: "'\(interval)' (--every) is longer than a year")
+                }
+                let keptCount =
+                    try keptCount ?? node.sendRequest(BackupRequest.status).decoded(BackupStatus.self).keptCount ?? 14
                 _ = try node.sendRequest(BackupRequest.schedule(intervalSeconds: UInt32(seconds), keptCount: keptCount))
             }
             let answer = try node.sendRequest(BackupRequest.status)
@@ -66,7 +73,9 @@ extension SnapshotCommands {
             let proof = try answer.decoded(SharedSnapshots.Proof.self)
             FileHandles.print(
                 node.format == .json
-                    ? answer.text + "\n" : "Proved: '\(proof.file)' can be restored. Secrets: \(proof.secrets), values opened: \(proof.values).\n")
+                    ? answer.text + "\n"
+                    : "Proved: '\(proof.file)' can be restored. Secrets: \(proof.secrets), values opened: \(proof.values).\n"
+            )
         }
     }
 }
@@ -89,13 +98,19 @@ extension SecretBytes {
 
 extension BackupStatus {
     fileprivate var text: String {
-        guard let intervalSeconds, let keptCount else { return "No snapshots are scheduled. To schedule them, give --every.\n" }
-        func time(_ seconds: Int64?) -> String { seconds.map { "\(UTCTime(millisecondsSince1970: $0 * 1_000).text.prefix(16)) UTC" } ?? "never" }
+        guard let intervalSeconds, let keptCount else {
+            return "No snapshots are scheduled. To schedule them, give --every.\n"
+        }
+        func time(_ seconds: Int64?) -> String {
+            seconds.map { "\(UTCTime(millisecondsSince1970: $0 * 1_000).text.prefix(16)) UTC" } ?? "never"
+        }
         func failure(_ what: String, _ reason: String?, at seconds: Int64?) -> String {
             reason.map { "\n    The next \(what) failed\(seconds.map { " at \(time($0))" } ?? ""): \($0)" } ?? ""
         }
         let interval = DurationText.text(Int64(intervalSeconds))
-        let problem = saveFailure != nil ? "Snapshots are failing." : nodeProblem != nil ? "This node cannot save snapshots." : nil
+        let problem =
+            saveFailure != nil
+            ? "Snapshots are failing." : nodeProblem != nil ? "This node cannot save snapshots." : nil
         let head =
             problem.map { "\($0) The schedule asks for one every \(interval), and keeps the newest \(keptCount)." }
             ?? "A snapshot is saved every \(interval), and the newest \(keptCount) are kept."

@@ -5,7 +5,8 @@ internal import Glibc
 /// The snapshot that an operator gives a command to read: a file, an S3 object, or an S3 prefix, which selects its
 /// newest snapshot.
 struct SnapshotSource {
-    static let help = "The snapshot: a file, s3://BUCKET/KEY, or s3://BUCKET/PREFIX/ for the newest scheduled one there."
+    static let help =
+        "The snapshot: a file, s3://BUCKET/KEY, or s3://BUCKET/PREFIX/ for the newest scheduled one there."
 
     let text: String
     let s3: S3Options
@@ -14,16 +15,21 @@ struct SnapshotSource {
     ///   snapshots of only one cluster.
     /// - Parameter directory: Where a download is stored, in an unlinked temporary file.
     /// - Parameter spareByteCount: The disk space that a download must leave free there.
-    func fetch(of cluster: String? = nil, into directory: String, sparing spareByteCount: Int = 0) async throws -> LocalSnapshot {
+    func fetch(of cluster: String? = nil, into directory: String, sparing spareByteCount: Int = 0) async throws
+        -> LocalSnapshot
+    {
         guard S3Address.isMeant(by: text) else { return LocalSnapshot(address: text, path: try Self.path(text)) }
         let address = try RawSetting(text: text, origin: "the snapshot").parse(S3Address.parse)
         let object = text.hasSuffix("/") ? nil : address.object
-        let store = S3Store(folder: S3Folder(object?.folder ?? address, try s3.read()), scratchDirectory: directory, spareByteCount: spareByteCount)
+        let store = S3Store(
+            folder: S3Folder(object?.folder ?? address, try s3.read()), scratchDirectory: directory,
+            spareByteCount: spareByteCount)
         let progress = ProgressLine("Downloading the snapshot")
         defer { progress.end() }
         guard let name = object?.name else { return try await store.fetch(try await newest(in: store, of: cluster)) }
         guard try await store.has(name) else {
-            throw CommandFailure(description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
+            throw CommandFailure(
+                description: "there is no '\(text)'; for the newest snapshot under a prefix, end the address with '/'")
         }
         return try await store.fetch(name)
     }
@@ -31,7 +37,9 @@ struct SnapshotSource {
     private func newest(in store: S3Store, of cluster: String?) async throws -> String {
         let all = try await ListSnapshots.all(in: store, of: cluster)
         guard let newest = all.first else {
-            throw CommandFailure(description: "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
+            throw CommandFailure(
+                description:
+                    "'\(text)' has no scheduled snapshot\(cluster == nil ? "" : " of this cluster"); check the address")
         }
         guard SnapshotName.isSuccessor(newest.file, of: all.map(\.file)) else {
             throw CommandFailure(
@@ -46,7 +54,9 @@ struct SnapshotSource {
         var status = stat()
         guard file != "-", stat(file, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(
-                description: "'\(file)' is not a regular file, and a snapshot is read more than once; save it to a file first, or name one in a directory")
+                description:
+                    "'\(file)' is not a regular file, and a snapshot is read more than once; save it to a file first, or name one in a directory"
+            )
         }
         guard let path = SnapshotTarget.resolve(file) else {
             throw CommandFailure(description: "cannot open '\(file)': \(String(cString: strerror(errno)))")

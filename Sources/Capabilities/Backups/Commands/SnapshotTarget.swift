@@ -14,36 +14,49 @@ enum SnapshotTarget: Equatable {
     /// - Throws: ``CommandFailure`` if a snapshot cannot be written there.
     init(_ name: String) throws(CommandFailure) {
         guard !S3Address.isMeant(by: name) else {
-            throw CommandFailure(description: "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that")
+            throw CommandFailure(
+                description:
+                    "only scheduled snapshots go to S3; set snapshot-url on the nodes, or save to a file and upload that"
+            )
         }
         var status = stat()
         var output = stat()
         let exists = stat(name, &status) == 0
         // `/dev/stdout` may be a file that the shell opened. In that case write to the open file instead of replacing
         // it.
-        let isOutput = exists && fstat(STDOUT_FILENO, &output) == 0 && status.st_dev == output.st_dev && status.st_ino == output.st_ino
+        let isOutput =
+            exists && fstat(STDOUT_FILENO, &output) == 0 && status.st_dev == output.st_dev
+            && status.st_ino == output.st_ino
         if name == "-" || isOutput {
             guard isatty(STDOUT_FILENO) == 0 else {
-                throw CommandFailure(description: "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |")
+                throw CommandFailure(
+                    description:
+                        "a snapshot is binary and is not written to a terminal; name a file, or redirect it with > or |"
+                )
             }
             self = .stream(STDOUT_FILENO)
             return
         }
         guard exists else {
             guard lstat(name, &status) != 0 else {
-                throw CommandFailure(description: "'\(name)' is a link to nothing; is the disk that it leads to mounted?")
+                throw CommandFailure(
+                    description: "'\(name)' is a link to nothing; is the disk that it leads to mounted?")
             }
             self = .file(name)
             return
         }
         switch status.st_mode & S_IFMT {
         case S_IFREG where Self.holdsKeys(name):
-            throw CommandFailure(description: "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
+            throw CommandFailure(
+                description:
+                    "'\(name)' looks like a seal key or another file that a node cannot do without; name another file")
         case S_IFREG: self = .file(Self.resolve(name) ?? name)
         case S_IFDIR: throw CommandFailure(description: "'\(name)' is a directory; name a file in it")
         default:
             let descriptor = open(name, O_WRONLY | O_CLOEXEC)
-            guard descriptor >= 0 else { throw CommandFailure(description: "cannot open '\(name)': \(String(cString: strerror(errno)))") }
+            guard descriptor >= 0 else {
+                throw CommandFailure(description: "cannot open '\(name)': \(String(cString: strerror(errno)))")
+            }
             self = .stream(descriptor)
         }
     }

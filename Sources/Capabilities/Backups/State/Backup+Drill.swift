@@ -18,7 +18,8 @@ package struct DrillFailure: Error, CustomStringConvertible {
 }
 
 extension Backup {
-    /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every sealed row and every value.
+    /// Restores the whole cluster into a scratch state, compares all rows with those of the file, and opens every
+    /// sealed row and every value.
     ///
     /// - Parameters: The same as for ``StateStore/scratch(_:in:sparing:schema:)``.
     /// - Throws: ``DrillFailure``, or any error of a restore.
@@ -27,17 +28,28 @@ extension Backup {
         var file = RowsHasher()
         _ = try readRows { file.update(table: $0, key: $1, value: $2) }
         guard try store.rowsHash(of: saved.tables.map(\.name)) == file.finalize() else {
-            throw DrillFailure(description: "what was restored of '\(path)' differs from what is in it; keep the file, and save a new one")
+            throw DrillFailure(
+                description:
+                    "what was restored of '\(path)' differs from what is in it; keep the file, and save a new one")
         }
         let secrets: TableCheck?
         do { secrets = try store.checkRows()["secrets"] } catch let damage as StateDamage {
-            throw DrillFailure(description: "'\(path)' holds a damaged state: \(damage.cause); run 'conclave cluster verify', and save a new one")
+            throw DrillFailure(
+                description:
+                    "'\(path)' holds a damaged state: \(damage.cause); run 'conclave cluster verify', and save a new one"
+            )
         }
-        let result = secrets.map { DrillResult(secrets: $0.rowCount, values: $0.valueCount, lostValues: $0.lostValueCount) } ?? DrillResult()
-        let counts = ["secrets", "values"].map { name in saved.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0 }
+        let result =
+            secrets.map { DrillResult(secrets: $0.rowCount, values: $0.valueCount, lostValues: $0.lostValueCount) }
+            ?? DrillResult()
+        let counts = ["secrets", "values"].map { name in
+            saved.tables.first { $0.name == name }.map { Int($0.rowCount) } ?? 0
+        }
         guard counts == [result.secrets, result.values + result.lostValues] else {
             throw DrillFailure(
-                description: "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secrets) with \(result.values)")
+                description:
+                    "'\(path)' has \(counts[0]) secrets with \(counts[1]) values, and a restore \(result.secrets) with \(result.values)"
+            )
         }
         return result
     }

@@ -112,6 +112,8 @@ extension ByteReader {
     }
 
     fileprivate mutating func rootSeal() throws(DecodingFailure) -> RootSeal {
-        RootSeal(kind: try text(max: StateLimits.sealKindBytesMax), wrappedKey: try field(max: StateLimits.wrappedRootKeyBytesMax))
+        RootSeal(
+            kind: try text(max: StateLimits.sealKindBytesMax),
+            wrappedKey: try field(max: StateLimits.wrappedRootKeyBytesMax))
     }
 }

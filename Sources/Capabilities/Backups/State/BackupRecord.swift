@@ -33,7 +33,10 @@ package enum BackupCommand: Equatable, Sendable {
     case seal(NodeID, RootSeal)
 
     static func failed(_ work: BackupWork, on node: NodeID, _ error: any Error) -> Self {
-        .failed(work, String(decoding: "node \(node): \(error)".utf8.prefix(StateLimits.backupFailureBytesMax - 8), as: UTF8.self))
+        .failed(
+            work,
+            String(decoding: "node \(node): \(error)".utf8.prefix(StateLimits.backupFailureBytesMax - 8), as: UTF8.self)
+        )
     }
 }
 

@@ -13,13 +13,16 @@ extension StateStore {
     /// Returns the root key as wrapped by each node's seals. A snapshot includes these, so that any of the seals can
     /// open it.
     package func rootSeals(of keyring: Keyring) throws -> [RootSeal] {
-        let wrapped = try environment.read { txn in try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal) }
+        let wrapped = try environment.read { txn in try backups(in: txn).seals(of: try activeNodes(in: txn)).map(\.seal)
+        }
         let all = try seals().all
         return Set(all).isSubset(of: keyring.seals) ? wrapped : wrapped + [keyring.rootSeal(under: all)]
     }
 
     fileprivate func backups(in txn: borrowing some Transaction & ~Copyable) throws -> BackupRecord {
-        guard let plaintext = try open(tables.cluster, key: StateKeys.backups.span.bytes, in: txn) else { return BackupRecord() }
+        guard let plaintext = try open(tables.cluster, key: StateKeys.backups.span.bytes, in: txn) else {
+            return BackupRecord()
+        }
         return try decode(tables.cluster) { try BackupRecord(decoding: plaintext.span.bytes) }
     }
 
@@ -35,10 +38,13 @@ extension StateStore {
     ///   its disk is nearly full.
     /// - Throws: ``InsufficientScratchSpace``, or any error of ``writeSnapshot(to:isCancelled:attachment:)`` and
     ///   ``BackupWriter``.
-    package func saveBackup(to path: String, through directory: String, seal: SealKey?, sparing spareByteCount: Int) throws -> SnapshotSummary {
+    package func saveBackup(to path: String, through directory: String, seal: SealKey?, sparing spareByteCount: Int)
+        throws -> SnapshotSummary
+    {
         let statistics = try environment.statistics()
         let copyCount = path.hasPrefix("\(directory)/") ? 2 : 1
-        try InsufficientScratchSpace.check(directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), keepingFree: spareByteCount)
+        try InsufficientScratchSpace.check(
+            directory, for: copyCount * (statistics.usedBytes - statistics.freeBytes), keepingFree: spareByteCount)
         let draft = "\(directory)/scheduled"
         defer { unlink(draft) }
         // Copy the keyring before writing the image, since a key rotation may drop keys that the image still needs.

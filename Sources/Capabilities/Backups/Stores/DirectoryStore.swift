@@ -20,7 +20,10 @@ struct DirectoryStore: SnapshotStore {
                     case EACCES, EROFS: "let the user who runs this node write there"
                     default: "name another in the configuration of every node"
                     }
-                throw CommandFailure(description: "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)")
+                throw CommandFailure(
+                    description:
+                        "cannot use the snapshot-directory '\(address)': \(String(cString: strerror(errno))); \(advice)"
+                )
             }
         }
     }
@@ -33,7 +36,10 @@ struct DirectoryStore: SnapshotStore {
     func list(_ prefix: String) async throws -> [(name: String, byteCount: Int)] {
         try await SharedDirectory.check {
             guard let names = try? FileManager.default.contentsOfDirectory(atPath: address) else {
-                throw CommandFailure(description: "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system")
+                throw CommandFailure(
+                    description:
+                        "cannot read the snapshot-directory '\(address)'; create the directory, or mount its file system"
+                )
             }
             return names.filter { $0.hasPrefix(prefix) }.compactMap { name in
                 var status = stat()
@@ -43,13 +49,17 @@ struct DirectoryStore: SnapshotStore {
         }
     }
 
-    func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws -> SnapshotSummary {
+    func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws
+        -> SnapshotSummary
+    {
         try await SharedDirectory.work { try write(address(of: name)) }
     }
 
     func fetch(_ name: String) -> LocalSnapshot { LocalSnapshot(address: address(of: name), path: address(of: name)) }
 
-    func delete(_ name: String) async throws { try await SharedDirectory.work { try DurableFile.remove(address(of: name)) } }
+    func delete(_ name: String) async throws {
+        try await SharedDirectory.work { try DurableFile.remove(address(of: name)) }
+    }
 
     /// Does nothing: a partial file left by a crash is listed like any other, and is pruned with the snapshots of the
     /// same age.

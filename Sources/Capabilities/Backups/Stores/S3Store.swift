@@ -40,20 +40,29 @@ final class S3Store: SnapshotStore {
         return try await withErrorContext("list '\(address)'") { try await folder.list(prefix) }
     }
 
-    func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws -> SnapshotSummary {
+    func save(_ name: String, write: @escaping @Sendable (String) throws -> SnapshotSummary) async throws
+        -> SnapshotSummary
+    {
         let (summary, file) = try await SharedDirectory.work { [scratchDirectory] in
             let path = "\(scratchDirectory)/upload"
             return (try write(path), try UnlinkedFile(taking: path))
         }
         try await withErrorContext("upload '\(address(of: name))'") {
-            try await folder.upload(name, byteCount: Int(summary.fileByteCount)) { range in try await runBlocking { try file.read(range) } }
+            try await folder.upload(name, byteCount: Int(summary.fileByteCount)) { range in
+                try await runBlocking { try file.read(range) }
+            }
         }
         do {
-            try await withErrorContext("read '\(address(of: name))' back") { try await compare(name, with: file, byteCount: Int(summary.fileByteCount)) }
+            try await withErrorContext("read '\(address(of: name))' back") {
+                try await compare(name, with: file, byteCount: Int(summary.fileByteCount))
+            }
         } catch is ContentMismatch {
             corruptObjects.withLock { _ = $0.insert(name) }
             let extraAdvice = (try? await deleteCorruptObjects()) == nil ? ", and delete that object" : ""
-            throw CommandFailure(description: "the store returns other bytes for '\(address(of: name))' than it was given; check the store\(extraAdvice)")
+            throw CommandFailure(
+                description:
+                    "the store returns other bytes for '\(address(of: name))' than it was given; check the store\(extraAdvice)"
+            )
         } catch {
             // If this fails too, the object stays. It is complete: the store has checked the hash of each part.
             try? await folder.delete(name)
@@ -90,7 +99,10 @@ final class S3Store: SnapshotStore {
             try await folder.download(name) { part, byteCount in
                 try await runBlocking { [self, isFirst] in
                     // The size comes from the store, so cap it to keep the sum with the reserve from overflowing.
-                    if isFirst { try InsufficientScratchSpace.check(scratchDirectory, for: min(byteCount, 1 << 60), keepingFree: spareByteCount) }
+                    if isFirst {
+                        try InsufficientScratchSpace.check(
+                            scratchDirectory, for: min(byteCount, 1 << 60), keepingFree: spareByteCount)
+                    }
                     try file.append(part)
                 }
                 isFirst = false
@@ -99,16 +111,22 @@ final class S3Store: SnapshotStore {
         return LocalSnapshot(address: address(of: name), path: file.path, file: file)
     }
 
-    func delete(_ name: String) async throws { try await withErrorContext("delete '\(address(of: name))'") { try await folder.delete(name) } }
+    func delete(_ name: String) async throws {
+        try await withErrorContext("delete '\(address(of: name))'") { try await folder.delete(name) }
+    }
 
     func discardUnfinished(_ prefix: String, where isAbandoned: (String) -> Bool) async throws {
         try await deleteCorruptObjects()
-        try await withErrorContext("abort the unfinished uploads in '\(address)'") { try await folder.abortUploads(prefix, where: isAbandoned) }
+        try await withErrorContext("abort the unfinished uploads in '\(address)'") {
+            try await folder.abortUploads(prefix, where: isAbandoned)
+        }
     }
 
     private func probe<Result: Sendable>(_ body: @escaping @Sendable () async throws -> Result) async throws -> Result {
         try await withErrorContext("use '\(address)'") {
-            try await withDeadline(.now + Self.probeTimeout, orThrow: ClientFailure("the store does not answer in time; check the store"), body)
+            try await withDeadline(
+                .now + Self.probeTimeout, orThrow: ClientFailure("the store does not answer in time; check the store"),
+                body)
         }
     }
 

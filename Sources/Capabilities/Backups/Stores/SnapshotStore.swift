@@ -19,7 +19,8 @@ protocol SnapshotStore: Sendable {
     /// Stores a snapshot and reads it back. An incomplete snapshot never appears under `name`.
     ///
     /// - Parameter write: Writes a complete, verified snapshot to the path. It blocks.
-    func save(_ name: String, write: @escaping @Sendable (_ path: String) throws -> SnapshotSummary) async throws -> SnapshotSummary
+    func save(_ name: String, write: @escaping @Sendable (_ path: String) throws -> SnapshotSummary) async throws
+        -> SnapshotSummary
     /// Makes a snapshot readable on this machine.
     func fetch(_ name: String) async throws -> LocalSnapshot
     func delete(_ name: String) async throws

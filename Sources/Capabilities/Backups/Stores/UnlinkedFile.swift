@@ -37,9 +37,12 @@ final class UnlinkedFile: Sendable {
     func read(_ range: Range<Int>) throws -> [UInt8] {
         try [UInt8](unsafeUninitializedCapacity: range.count) { buffer, done in
             while done < range.count {
-                let count = pread(descriptor, buffer.baseAddress?.advanced(by: done), range.count - done, range.lowerBound + done)
+                let count = pread(
+                    descriptor, buffer.baseAddress?.advanced(by: done), range.count - done, range.lowerBound + done)
                 if count < 0 && errno == EINTR { continue }
-                guard count > 0 else { throw FileFailure(operation: .read, path: origin, errno: count < 0 ? errno : EIO) }
+                guard count > 0 else {
+                    throw FileFailure(operation: .read, path: origin, errno: count < 0 ? errno : EIO)
+                }
                 done += count
             }
         }

@@ -28,12 +28,16 @@ extension BackupRecord {
         let graceSeconds = min(max(interval, Self.graceSecondsRange.lowerBound), Self.graceSecondsRange.upperBound)
         let saveDue = saves.doneAt?.adding(milliseconds: interval * 1_000) ?? scheduledAt
         // Setting the schedule again ends the backoff after a failure.
-        let retry = setupAdvice + "conclave operator snapshot schedule --every \(DurationText.text(interval)) --data-dir DIRECTORY"
-        let (severity, neverSavedNote): (Finding.Severity, String) = saves.doneAt == nil ? (.critical, " This schedule has never saved one.") : (.warning, "")
+        let retry =
+            setupAdvice
+            + "conclave operator snapshot schedule --every \(DurationText.text(interval)) --data-dir DIRECTORY"
+        let (severity, neverSavedNote): (Finding.Severity, String) =
+            saves.doneAt == nil ? (.critical, " This schedule has never saved one.") : (.warning, "")
         var findings: [Finding] = []
         if let failure = saves.failure {
             let text = "The last snapshot failed on \(failure.reason).\(neverSavedNote) Fix the cause, then retry."
-            findings.append(Finding("backup-failing", severity, text: text, advice: retry, since: min(saveDue, failure.at)))
+            findings.append(
+                Finding("backup-failing", severity, text: text, advice: retry, since: min(saveDue, failure.at)))
         } else if saveDue.adding(milliseconds: graceSeconds * 1_000) < now {
             findings.append(
                 Finding(
@@ -44,14 +48,19 @@ extension BackupRecord {
         }
         guard saves.doneAt != nil else { return findings }
         let drill = "conclave operator snapshot drill --data-dir DIRECTORY"
-        let proofDue = proofs.doneAt?.adding(milliseconds: Self.proofAgeSecondsMax * 1_000) ?? scheduledAt.adding(milliseconds: 2 * graceSeconds * 1_000)
+        let proofDue =
+            proofs.doneAt?.adding(milliseconds: Self.proofAgeSecondsMax * 1_000)
+            ?? scheduledAt.adding(milliseconds: 2 * graceSeconds * 1_000)
         if let failure = proofs.failure {
-            let text = "The test restore of the newest snapshot failed on \(failure.reason). Fix the cause, then try again."
+            let text =
+                "The test restore of the newest snapshot failed on \(failure.reason). Fix the cause, then try again."
             findings.append(Finding("backup-unproved", .warning, text: text, advice: drill))
         } else if proofDue < now {
-            let text = "No snapshot has been restored as a test \(proofs.doneAt == nil ? "yet" : "for more than a day and a half")."
+            let text =
+                "No snapshot has been restored as a test \(proofs.doneAt == nil ? "yet" : "for more than a day and a half")."
             // The grace period covers a late first snapshot, since the first test restore can only follow it.
-            findings.append(Finding("backup-unproved", .warning, text: text, advice: drill, since: proofDue, grace: .seconds(10)))
+            findings.append(
+                Finding("backup-unproved", .warning, text: text, advice: drill, since: proofDue, grace: .seconds(10)))
         }
         return findings
     }

@@ -34,7 +34,9 @@ struct RootSealTask: Sendable {
         let id = node.member.node.id
         let store = node.store
         let notice = BackupRecord.NodeSeal(node: id, seal: store.keyring.rootSeal)
-        guard level == .v0_5, try store.seals().own[id] == nil, try !store.backups().seals.contains(notice) else { return false }
+        guard level == .v0_5, try store.seals().own[id] == nil, try !store.backups().seals.contains(notice) else {
+            return false
+        }
         _ = try await node.member.change(.backups(.seal(id, notice.seal)))
         return true
     }

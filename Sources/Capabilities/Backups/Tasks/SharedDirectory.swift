@@ -22,7 +22,8 @@ enum SharedDirectory {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let promise = eventLoop.makePromise(of: Result.self)
         let timer = eventLoop.scheduleTask(in: timeout) {
-            promise.fail(CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
+            promise.fail(
+                CommandFailure(description: "the snapshot-directory does not answer; is the machine that has it up?"))
         }
         defer { timer.cancel() }
         return try await run(on: checkThread, promise, body)

@@ -29,10 +29,11 @@ final class SharedSnapshots: Sendable {
     /// Why cleanup failed during this node's last save, and the time of that snapshot.
     private let pruningFailure = Mutex<(at: Timestamp, reason: String)?>(nil)
 
-    init(store: StateStore, settings: BackupSettings, logger: Logger) { 
-    self.store = store
-    self.settings = settings
-    self.logger = logger }
+    init(store: StateStore, settings: BackupSettings, logger: Logger) {
+        self.store = store
+        self.settings = settings
+        self.logger = logger
+    }
 
     /// Returns the naming scheme of the current or most recent schedule; nil if there has never been one.
     private func names(_ backups: BackupRecord) -> SnapshotName? {
@@ -40,12 +41,16 @@ final class SharedSnapshots: Sendable {
     }
 
     /// The name of the snapshot that the cluster saved last; nil before the first.
-    private func newest(_ backups: BackupRecord) -> String? { backups.saves.doneAt.flatMap { names(backups)?.text(at: $0) } }
+    private func newest(_ backups: BackupRecord) -> String? {
+        backups.saves.doneAt.flatMap { names(backups)?.text(at: $0) }
+    }
 
     private func requireSnapshotStore() throws -> any SnapshotStore {
         guard let place = settings.store else {
             throw CommandFailure(
-                description: "\(Self.noDirectory) and no snapshot-url; name the same place in the configuration of every node, and restart it")
+                description:
+                    "\(Self.noDirectory) and no snapshot-url; name the same place in the configuration of every node, and restart it"
+            )
         }
         return place
     }
@@ -53,7 +58,9 @@ final class SharedSnapshots: Sendable {
     /// Checks that this node could save a snapshot as the leader, and that it sees the newest one.
     ///
     /// - Throws: ``CommandFailure`` with the reason.
-    func check(_ backups: BackupRecord) async throws { if let missing = try await probeNewest(backups) { throw missing } }
+    func check(_ backups: BackupRecord) async throws {
+        if let missing = try await probeNewest(backups) { throw missing }
+    }
 
     /// - Returns: An error to report if the store answers but lacks the newest snapshot; otherwise nil.
     private func probeNewest(_ backups: BackupRecord) async throws -> CommandFailure? {
@@ -63,7 +70,10 @@ final class SharedSnapshots: Sendable {
             return nil
         }
         if try await snapshotStore.has(name) { return nil }
-        return CommandFailure(description: "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)")
+        return CommandFailure(
+            description:
+                "the newest snapshot is not here, '\(snapshotStore.address(of: name))'; \(snapshotStore.missingSnapshotHint)"
+        )
     }
 
     /// Saves this node's current state, reads the snapshot back, and deletes snapshots beyond the retention count.
@@ -83,10 +93,14 @@ final class SharedSnapshots: Sendable {
         let name = names.text(at: time)
         let count = Int(schedule.keptCount)
         // Discard only older uploads: a node that has lost the leadership must not abort the next leader's upload.
-        let unfinished = await cleanUp { try await snapshotStore.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name } }
+        let unfinished = await cleanUp {
+            try await snapshotStore.discardUnfinished(names.prefix) { names.isOwn($0) && $0 < name }
+        }
         // Prune before saving too, since the operator may have lowered the count because the disk is full. Leftovers of
         // a failed attempt do not count as kept.
-        if let last = newest(backups) { _ = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: min(last, name)) } }
+        if let last = newest(backups) {
+            _ = await cleanUp { try await deleteOld(names, in: snapshotStore, keeping: count, upTo: min(last, name)) }
+        }
         try Task.checkCancellation()
         let summary = try await snapshotStore.save(name) { [store, settings] path in
             try store.saveBackup(
@@ -99,10 +113,14 @@ final class SharedSnapshots: Sendable {
         return SnapshotReport(summary, file: snapshotStore.address(of: name))
     }
 
-    private func deleteOld(_ names: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String) async throws {
+    private func deleteOld(
+        _ names: SnapshotName, in snapshotStore: any SnapshotStore, keeping count: Int, upTo newest: String
+    ) async throws {
         var failures: [CommandFailure] = []
         let deadline = ContinuousClock.now + .seconds(10)
-        for name in names.obsolete(of: try await snapshotStore.list(names.prefix).map(\.name), keeping: count, upTo: newest) {
+        for name in names.obsolete(
+            of: try await snapshotStore.list(names.prefix).map(\.name), keeping: count, upTo: newest)
+        {
             do {
                 try await snapshotStore.delete(name)
                 logger.info("deleted an old snapshot", metadata: ["file": "\(snapshotStore.address(of: name))"])
@@ -129,11 +147,15 @@ final class SharedSnapshots: Sendable {
 
     /// Reports a failed cleanup, but only on the node that saved the newest snapshot.
     func pruningFindings(_ backups: BackupRecord) -> [Finding] {
-        guard let schedule = backups.schedule, let (time, reason) = pruningFailure.withLock({ $0 }), time == backups.saves.doneAt else { return [] }
+        guard let schedule = backups.schedule, let (time, reason) = pruningFailure.withLock({ $0 }),
+            time == backups.saves.doneAt
+        else { return [] }
         return [
             Finding(
                 "backup-not-pruned", .warning, text: "Old snapshots or unfinished uploads pile up: \(reason).",
-                advice: "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds))).")
+                advice:
+                    "Fix the cause. The leader retries with each snapshot, every \(DurationText.text(Int64(schedule.intervalSeconds)))."
+            )
         ]
     }
 
@@ -158,7 +180,8 @@ final class SharedSnapshots: Sendable {
                 // Open it with a seal, as a real restore does. A node that joined later, or has only shares, falls back
                 // to the cluster's keys.
                 let backup = try Backup(path: snapshot.path, seal: key, else: store.keyring)
-                let result = try backup.drill(in: settings.dataDirectory, sparing: settings.reserveFreeByteCount, schema: store.schema)
+                let result = try backup.drill(
+                    in: settings.dataDirectory, sparing: settings.reserveFreeByteCount, schema: store.schema)
                 return Proof(file: snapshot.address, secrets: result.secrets, values: result.values)
             }
         } catch let error as SnapshotError {

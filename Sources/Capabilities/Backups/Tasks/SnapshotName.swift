@@ -14,7 +14,8 @@ struct SnapshotName {
     private static let suffix = ".snapshot"
 
     init(cluster: String, scheduledAt: Timestamp) {
-        prefix = Self.commonPrefix(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
+        prefix =
+            Self.commonPrefix(cluster: cluster) + String(scheduledAt.millisecondsSince1970 / 1_000, radix: 16) + "-"
     }
 
     /// Returns the name prefix for all schedules of a cluster, or for all clusters if `cluster` is nil.
@@ -25,12 +26,15 @@ struct SnapshotName {
     static func isSuccessor(_ newest: String, of names: [String]) -> Bool {
         func origin(_ name: String) -> (cluster: Substring?, scheduledAt: Int64) {
             let parts = name.split(separator: "-").dropFirst()
-            return (parts.first, parts.dropFirst().first.flatMap { UInt32($0, radix: 16) }.map { Int64($0) * 1_000 } ?? 0)
+            return (
+                parts.first, parts.dropFirst().first.flatMap { UInt32($0, radix: 16) }.map { Int64($0) * 1_000 } ?? 0
+            )
         }
         let own = origin(newest)
         let start = UTCTime(millisecondsSince1970: own.scheduledAt).text.prefix(19) + "Z"
         return names.allSatisfy { name in
-            origin(name).cluster == own.cluster && (origin(name).scheduledAt >= own.scheduledAt || time(in: name) ?? "" <= start)
+            origin(name).cluster == own.cluster
+                && (origin(name).scheduledAt >= own.scheduledAt || time(in: name) ?? "" <= start)
         }
     }
 
@@ -62,7 +66,9 @@ struct SnapshotName {
         return String("0000-00-00T00:00:00Z".map { $0 == "0" ? digits.next() ?? $0 : $0 })
     }
 
-    private static func isTime(_ text: Substring) -> Bool { String(text.map { $0.isASCII && $0.isNumber ? "0" : $0 }) == "00000000T000000Z" }
+    private static func isTime(_ text: Substring) -> Bool {
+        String(text.map { $0.isASCII && $0.isNumber ? "0" : $0 }) == "00000000T000000Z"
+    }
 
     func isOwn(_ name: String) -> Bool {
         guard name.hasPrefix(prefix), name.hasSuffix(Self.suffix) else { return false }

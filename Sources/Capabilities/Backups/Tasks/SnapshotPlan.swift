@@ -17,7 +17,8 @@ enum SnapshotPlan {
         guard let schedule = backups.schedule else { return nil }
         func isDue(_ work: BackupWork, every seconds: Int64) -> Bool {
             let failedAt = backups[work].failure.flatMap { $0.at >= leadingSince ? $0.at : nil }
-            return isPast(seconds, since: backups[work].doneAt, at: now) && isPast(retryDelaySeconds(for: work), since: failedAt, at: now)
+            return isPast(seconds, since: backups[work].doneAt, at: now)
+                && isPast(retryDelaySeconds(for: work), since: failedAt, at: now)
         }
         // The test restore has priority: if a snapshot takes as long as its interval, the next save is always due.
         if backups.saves.doneAt != nil, isDue(.proof, every: proofSeconds) { return .proof }

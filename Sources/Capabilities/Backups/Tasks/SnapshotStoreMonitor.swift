@@ -47,8 +47,10 @@ final class SnapshotStoreMonitor: Sendable {
         return [
             Finding(
                 "backup-missing", .warning, subject: "node \(node)",
-                text: "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
-                advice: setupAdvice + "conclave operator snapshot schedule --data-dir \(dataDirectory)", grace: Self.defaultInterval * 2)
+                text:
+                    "The node cannot use the scheduled snapshots: \(problem)\(problem.hasSuffix("?") ? "" : ".") Fix the cause, then check there.",
+                advice: setupAdvice + "conclave operator snapshot schedule --data-dir \(dataDirectory)",
+                grace: Self.defaultInterval * 2)
         ]
     }
 }

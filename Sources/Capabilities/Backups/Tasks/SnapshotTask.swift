@@ -57,7 +57,9 @@ struct SnapshotTask: LeaderTask {
         } catch is CancellationError {
             return nil
         } catch {
-            logger.error("\(work == .save ? "no snapshot was saved" : "the newest snapshot was not proved")", metadata: ["error": "\(error)"])
+            logger.error(
+                "\(work == .save ? "no snapshot was saved" : "the newest snapshot was not proved")",
+                metadata: ["error": "\(error)"])
             return .failed(work, on: node, error)
         }
     }

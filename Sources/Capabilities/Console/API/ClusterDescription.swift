@@ -26,7 +26,9 @@ struct ClusterDescription: Encodable {
         cluster = status
         regions = try store.regions().map { record in
             let lag = try RegionLag(of: record.region.name, in: store, at: WallClock.now)
-            return PairedRegion(region: record.region.name, paused: record.isPaused, pendingChanges: lag.changeCount, lagSeconds: lag.seconds)
+            return PairedRegion(
+                region: record.region.name, paused: record.isPaused, pendingChanges: lag.changeCount,
+                lagSeconds: lag.seconds)
         }
     }
 }

@@ -9,7 +9,9 @@ internal import NIOCore
 /// calls like any other client.
 final class ConsoleSite: Site {
     private static let root = "/console"
-    private static let types = ["html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"]
+    private static let types = [
+        "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
+    ]
 
     /// Allows only these files to run or load. Requiring trusted types while allowing no policy to create them means
     /// that no text can become markup.
@@ -54,13 +56,17 @@ final class ConsoleSite: Site {
         if request.pathIs("/") { return Self.isFromBrowser(request) ? .now(Self.redirect) : nil }
         let method = request.method
         let path = request.path
-        guard method == "GET" || method == "HEAD", path == Self.root || path.hasPrefix("\(Self.root)/") else { return nil }
-        return .now(byPath[path] ?? Self.response("There is no such page. The console is at \(Self.root).\n", status: 404))
+        guard method == "GET" || method == "HEAD", path == Self.root || path.hasPrefix("\(Self.root)/") else {
+            return nil
+        }
+        return .now(
+            byPath[path] ?? Self.response("There is no such page. The console is at \(Self.root).\n", status: 404))
     }
 
     /// Whether the request comes from a browser that opened the node's address. AWS's clients never ask for HTML.
     private static func isFromBrowser(_ request: borrowing HTTPRequest) -> Bool {
-        (request.methodIs("GET") || request.methodIs("HEAD")) && request.query.isEmpty && request.header("accept")?.hasPrefix("text/html") == true
+        (request.methodIs("GET") || request.methodIs("HEAD")) && request.query.isEmpty
+            && request.header("accept")?.hasPrefix("text/html") == true
     }
 
     private static var redirect: HTTPResponse {
@@ -71,7 +77,8 @@ final class ConsoleSite: Site {
 
     private static func response(_ text: String, type: String? = nil, status: UInt16 = 200) -> HTTPResponse {
         HTTPResponse(
-            status: status, contentType: "\(type ?? "text/plain"); charset=utf-8", headers: type == types["js"] ? headers : headers + documentHeaders,
+            status: status, contentType: "\(type ?? "text/plain"); charset=utf-8",
+            headers: type == types["js"] ? headers : headers + documentHeaders,
             body: ByteBuffer(string: text), holdsSecrets: false, isUnauthenticated: status != 200)
     }
 }

@@ -4,7 +4,8 @@ internal import NIOCore
 extension Service {
     /// The console's part of the service `conclave`, which holds the operations that AWS has no equivalent for.
     static let conclaveCluster = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [DescribeCluster.self], writes: .afterBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [DescribeCluster.self],
+        writes: .afterBarrier,
         recorded: RecordedParameters(""), secretMembers: [], components: [ClusterDescriber.self])
 }
 

@@ -8,12 +8,15 @@ internal import Operator
 /// `conclave access ...`: grants and explains access, and registers the keys of trusted identity providers.
 struct AccessCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "access", abstract: "Grant rights to secrets; find out who may do what, and why; register the keys of identity providers.",
+        commandName: "access",
+        abstract:
+            "Grant rights to secrets; find out who may do what, and why; register the keys of identity providers.",
         subcommands: [Grant.self, Revoke.self, Explain.self, WhoCan.self, ProviderKeysCommand.self])
 
     struct Explain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "explain", abstract: "Show whether a call would be allowed, what decides, and what would change the answer.",
+            commandName: "explain",
+            abstract: "Show whether a call would be allowed, what decides, and what would change the answer.",
             discussion: """
                 The command decides as the cluster does for a real call, and changes nothing.
 
@@ -21,21 +24,32 @@ struct AccessCommands: AsyncParsableCommand {
                   conclave access explain --principal app --action GetSecretValue --resource app/db
                 """)
         @OptionGroup var options: AdminQueryOptions
-        @Option(help: "Who would call: the name or ARN of a user or a role, the ARN of a session in a role, or an account's root.")
+        @Option(
+            help:
+                "Who would call: the name or ARN of a user or a role, the ARN of a session in a role, or an account's root."
+        )
         var principal: String?
-        @Option(help: "The action, in any case: GetSecretValue, get-secret-value or secretsmanager:GetSecretValue. SignIn: a person and a role.")
+        @Option(
+            help:
+                "The action, in any case: GetSecretValue, get-secret-value or secretsmanager:GetSecretValue. SignIn: a person and a role."
+        )
         var action: String?
         @Option(help: "The resource: the name or ARN of a secret, another ARN, or '*'.")
         var resource: String?
 
-        @Flag(help: "Explain the five newest refusals of the audit trail instead; --principal, --action and --resource narrow them down.")
+        @Flag(
+            help:
+                "Explain the five newest refusals of the audit trail instead; --principal, --action and --resource narrow them down."
+        )
         var lastDenied = false
 
         @Option(help: "Explain the refusal of this request, from the audit trail.")
         var requestId: String?
         @Option(
             name: .customLong("context"),
-            help: ArgumentHelp("A condition key of the call, with its value: aws:SourceIp=10.1.2.3. Repeatable.", valueName: "key=value"))
+            help: ArgumentHelp(
+                "A condition key of the call, with its value: aws:SourceIp=10.1.2.3. Repeatable.",
+                valueName: "key=value"))
         var facts: [String] = []
 
         func run() async throws {
@@ -43,7 +57,8 @@ struct AccessCommands: AsyncParsableCommand {
             guard let principal, let action, let resource else {
                 throw ValidationError("Give --principal, --action and --resource, or --last-denied.")
             }
-            let query = ExplainAccess(principal: principal, action: action, resource: resource, context: try Self.context(facts))
+            let query = ExplainAccess(
+                principal: principal, action: action, resource: resource, context: try Self.context(facts))
             let answer = try await options.connect().explain(query)
             FileHandles.print(options.format == .json ? JSONText.line(answer) : AccessReport(answer).text)
         }
@@ -52,13 +67,16 @@ struct AccessCommands: AsyncParsableCommand {
             let context = try Self.context(facts)
             let transport = try options.connect()
             let search = SearchAuditRecords(
-                principal: principal, secret: resource, action: action, outcome: AuditOutcome.denied.rawValue, requestId: requestId)
+                principal: principal, secret: resource, action: action, outcome: AuditOutcome.denied.rawValue,
+                requestId: requestId)
             var reader = try await TrailReader(transport, command: "explain")
             var refusals = [PastRefusal]()
             for record in try await reader.newest(requestId == nil ? 5 : 1, of: search) {
                 refusals.append(try await PastRefusal(record, using: transport, context: context))
             }
-            let text = refusals.isEmpty ? "The audit trail has no such refusal.\n" : refusals.map(\.text).joined(separator: "\n")
+            let text =
+                refusals.isEmpty
+                ? "The audit trail has no such refusal.\n" : refusals.map(\.text).joined(separator: "\n")
             FileHandles.print(options.format == .json ? JSONText.line(["refusals": refusals]) : text)
             try reader.throwIfIncomplete()
         }
@@ -67,7 +85,8 @@ struct AccessCommands: AsyncParsableCommand {
             var context: [String: [String]] = [:]
             for pair in pairs {
                 guard let separator = pair.firstIndex(of: "="), separator != pair.startIndex else {
-                    throw CommandFailure(description: "'\(pair)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
+                    throw CommandFailure(
+                        description: "'\(pair)' is not a condition key with a value, like aws:SourceIp=10.1.2.3")
                 }
                 context[String(pair[..<separator]), default: []].append(String(pair[pair.index(after: separator)...]))
             }
@@ -93,10 +112,13 @@ struct AccessReport {
 
             """
         for note in answer.notes { text += note.asOneLine + "\n" }
-        if !answer.changes.isEmpty { text += "\nWhat would change the answer:\n" + answer.changes.map { "- \($0.asOneLine)\n" }.joined() }
+        if !answer.changes.isEmpty {
+            text += "\nWhat would change the answer:\n" + answer.changes.map { "- \($0.asOneLine)\n" }.joined()
+        }
         if let key = answer.missingContext.first?.asOneLine {
             let keys = answer.missingContext.joined(separator: ", ").asOneLine
-            text += "\nPolicies also ask for \(keys), which only a real call has. Say what it would be: --context \(key)=VALUE\n"
+            text +=
+                "\nPolicies also ask for \(keys), which only a real call has. Say what it would be: --context \(key)=VALUE\n"
         }
         return text
     }
@@ -106,7 +128,9 @@ extension QueryTransport {
     /// Sends the query, and fills this cluster's endpoint into the commands that the answer suggests.
     func explain(_ query: ExplainAccess) async throws -> AccessAnswer {
         var answer = try await send(query)
-        guard answer.changes.contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint() else { return answer }
+        guard answer.changes.contains(where: AWSCommand.hasEndpointPlaceholder), let endpoint = endpoint() else {
+            return answer
+        }
         answer.changes = answer.changes.map { AWSCommand.fillingPlaceholder($0, endpoint: endpoint) }
         return answer
     }

@@ -5,5 +5,7 @@ internal import Operator
 extension AccessQuery: AdminRequest {
     package static var envelope: String? { "explainAccess" }
     package var timeoutSeconds: Int { 60 }
-    package var auditFields: AuditFields? { AuditFields(.read, "ExplainAccess", ["principal": principal, "action": action, "resource": resource]) }
+    package var auditFields: AuditFields? {
+        AuditFields(.read, "ExplainAccess", ["principal": principal, "action": action, "resource": resource])
+    }
 }

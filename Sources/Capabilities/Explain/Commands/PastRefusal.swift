@@ -34,7 +34,9 @@ struct PastRefusal: Encodable {
     init(_ record: FoundRecord, using transport: QueryTransport, context: [String: [String]]) async throws {
         let event = try JSONDecoder().decode(Event.self, from: Data(record.cloudTrailEvent.utf8))
         let denied = event.additionalEventData.denied?.first
-        let batchMessage = denied.map { "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)" }
+        let batchMessage = denied.map {
+            "In a batch, not authorized to perform: secretsmanager:GetSecretValue on resource: \($0)"
+        }
         requestId = event.requestID
         time = record.time
         message = event.errorMessage ?? batchMessage ?? ""
@@ -46,14 +48,16 @@ struct PastRefusal: Encodable {
         let session = event.userIdentity.sessionContext
         let isSignIn = record.service == "signin"
         let facts = [
-            ("aws:SourceIp", record.address), ("aws:UserAgent", event.userAgent), ("aws:SourceIdentity", session?.sourceIdentity),
+            ("aws:SourceIp", record.address), ("aws:UserAgent", event.userAgent),
+            ("aws:SourceIdentity", session?.sourceIdentity),
             ("aws:MultiFactorAuthPresent", session?.attributes?["mfaAuthenticated"]),
         ]
         for (key, value) in facts {
             context[key] = context[key] ?? value.map { [$0] }
         }
         let query = ExplainAccess(
-            principal: (isSignIn ? event.userIdentity.userName : event.userIdentity.arn) ?? event.userIdentity.principalId ?? "",
+            principal: (isSignIn ? event.userIdentity.userName : event.userIdentity.arn) ?? event.userIdentity
+                .principalId ?? "",
             action: isSignIn ? "SignIn" : word(after: "perform:") ?? "\(record.service ?? ""):\(record.action)",
             resource: named ?? record.secrets.first ?? record.resources.first ?? "*", context: context)
         do { answer = try await transport.explain(query) } catch { problem = "\(error)" }
@@ -61,7 +65,8 @@ struct PastRefusal: Encodable {
 
     var text: String {
         let now =
-            answer.map { "With the current policies:\n" + AccessReport($0).text } ?? "It cannot be decided again: \(problem?.asOneLine ?? "").\n"
+            answer.map { "With the current policies:\n" + AccessReport($0).text }
+            ?? "It cannot be decided again: \(problem?.asOneLine ?? "").\n"
         return "Request \(requestId), \(time)\n\(message.asOneLine)\n\n\(now)"
     }
 }

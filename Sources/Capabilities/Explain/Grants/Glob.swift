@@ -17,7 +17,9 @@ struct Glob {
     }
 
     /// A sample string that matches the pattern.
-    var example: String { String(decoding: bytes.map { $0 == Self.any || $0 == Self.one ? UInt8(ascii: "x") : $0 }, as: UTF8.self) }
+    var example: String {
+        String(decoding: bytes.map { $0 == Self.any || $0 == Self.one ? UInt8(ascii: "x") : $0 }, as: UTF8.self)
+    }
 
     /// Whether some string matches both patterns.
     func overlaps(_ other: Glob) -> Bool {

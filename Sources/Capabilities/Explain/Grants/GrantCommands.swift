@@ -27,7 +27,8 @@ extension AccessCommands {
             let right = "\(grant.access == .read ? "read" : "read and write") \(grant.pattern.text)"
             options.show(
                 Change(principal: arn, policyName: grant.policyName, changed: changed),
-                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(right)\n")
+                "The policy \(grant.policyName) \(changed ? "now" : "already") allows \(grantee.displayName) to \(right)\n"
+            )
         }
     }
 
@@ -52,17 +53,21 @@ extension AccessCommands {
             var lines = changed ? ["Removed the policy \(grant.policyName) from \(grantee.displayName)."] : []
             if !remaining.statements.isEmpty {
                 lines +=
-                    ["These may still allow \(grantee.displayName) to read \(grant.pattern.text), or a part of it:"] + remaining.statements.map { "  " + $0 }
+                    ["These may still allow \(grantee.displayName) to read \(grant.pattern.text), or a part of it:"]
+                    + remaining.statements.map { "  " + $0 }
             } else if changed, remaining.unchecked.isEmpty {
                 lines.append("No other statement allows \(grantee.displayName) to read \(grant.pattern.text)")
             }
             lines += remaining.unchecked.map { "Not checked: " + $0 }
             options.show(
-                Change(principal: arn, policyName: grant.policyName, changed: changed, stillAllowedBy: remaining.statements, unchecked: remaining.unchecked),
+                Change(
+                    principal: arn, policyName: grant.policyName, changed: changed,
+                    stillAllowedBy: remaining.statements, unchecked: remaining.unchecked),
                 lines.map { $0.asOneLine + "\n" }.joined())
             guard changed else {
                 throw CommandFailure(
-                    description: "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
+                    description:
+                        "\(grantee.displayName) has no grant --\(grant.access) \(grant.pattern.text.shellQuoted), so nothing was changed; "
                         + "give the same options as to 'conclave access grant'")
             }
         }
@@ -84,16 +89,24 @@ struct SecretGrantOptions: ParsableArguments {
     var role: [String] = []
     @Option(help: "The name of a user.")
     var user: [String] = []
-    @Option(help: "The name of a group of users in IAM. For a group of your company's provider, give the role that it signs in to.")
+    @Option(
+        help:
+            "The name of a group of users in IAM. For a group of your company's provider, give the role that it signs in to."
+    )
     var group: [String] = []
-    @Option(help: ArgumentHelp("The secrets to read: a name, or a pattern with * and ? in quotes.", valueName: "pattern"))
+    @Option(
+        help: ArgumentHelp("The secrets to read: a name, or a pattern with * and ? in quotes.", valueName: "pattern"))
     var read: [String] = []
     @Option(help: ArgumentHelp("The secrets to read, create, change and delete.", valueName: "pattern"))
     var write: [String] = []
 
     func validate() throws {
-        guard (role + user + group).count == 1 else { throw ValidationError("Give one of --role, --user and --group, once.") }
-        guard (read + write).count == 1 else { throw ValidationError("Give one of --read and --write, once. Repeat the command for more grants.") }
+        guard (role + user + group).count == 1 else {
+            throw ValidationError("Give one of --role, --user and --group, once.")
+        }
+        guard (read + write).count == 1 else {
+            throw ValidationError("Give one of --read and --write, once. Repeat the command for more grants.")
+        }
     }
 
     func read(_ options: ClientOptions) async throws -> (Grantee, SecretGrant) {
@@ -101,11 +114,17 @@ struct SecretGrantOptions: ParsableArguments {
         let access: SecretGrant.Access = read.isEmpty ? .write : .read
         let pattern = try RawSetting(text: (read + write)[0].asOneLine, origin: "--\(access)").parse(SecretPattern.init)
         if kind == .role, pattern.usesUsernameVariable {
-            throw CommandFailure(description: "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}")
+            throw CommandFailure(
+                description:
+                    "sessions of a role have no ${aws:username}; for the person who signs in, use ${aws:SourceIdentity}"
+            )
         }
         let client = try await options.connect()
-        let caller = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard caller.count > 4 else { throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url") }
+        let caller = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
+            String.init)
+        guard caller.count > 4 else {
+            throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
+        }
         return (
             Grantee(kind: kind, name: (role + user + group)[0], client: client),
             SecretGrant(access: access, pattern: pattern, partition: caller[1], account: caller[4])

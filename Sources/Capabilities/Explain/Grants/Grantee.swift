@@ -20,21 +20,31 @@ struct Grantee {
 
     func arn() async throws -> String {
         // Filter by kind, because GetGroup also returns the members' ARNs.
-        guard let arn = try await callWithName("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(where: isOfSameKind) else {
+        guard
+            let arn = try await callWithName("Get\(kind.rawValue)", ignoring: "NoSuchEntity")?.texts("Arn").first(
+                where: isOfSameKind)
+        else {
             let command = kind == .role ? "conclave sign-in grant" : "aws iam create-\(kind.rawValue.lowercased())"
-            throw CommandFailure(description: "\(displayName) does not exist; check the name, or create it with '\(command)'")
+            throw CommandFailure(
+                description: "\(displayName) does not exist; check the name, or create it with '\(command)'")
         }
         return arn
     }
 
-    private func isOfSameKind(_ arn: String) -> Bool { arn.split(separator: ":").last?.hasPrefix(kind.rawValue.lowercased() + "/") == true }
+    private func isOfSameKind(_ arn: String) -> Bool {
+        arn.split(separator: ":").last?.hasPrefix(kind.rawValue.lowercased() + "/") == true
+    }
 
     // MARK: Reading
 
-    func inlinePolicyNames() async throws -> [String] { try await callWithName("List\(kind.rawValue)Policies", Self.maxPageSize)?.texts("member") ?? [] }
+    func inlinePolicyNames() async throws -> [String] {
+        try await callWithName("List\(kind.rawValue)Policies", Self.maxPageSize)?.texts("member") ?? []
+    }
 
     func inlinePolicy(_ policy: String) async throws -> String? {
-        Self.decoded(try await callWithName("Get\(kind.rawValue)Policy", ["PolicyName": policy], ignoring: "NoSuchEntity")?.text("PolicyDocument"))
+        Self.decoded(
+            try await callWithName("Get\(kind.rawValue)Policy", ["PolicyName": policy], ignoring: "NoSuchEntity")?.text(
+                "PolicyDocument"))
     }
 
     func attachedPolicyARNs() async throws -> [String] {
@@ -42,16 +52,25 @@ struct Grantee {
     }
 
     func managedPolicy(_ arn: String) async throws -> String? {
-        guard let version = try await iam("GetPolicy", ["PolicyArn": arn], ignoring: "NoSuchEntity")?.text("DefaultVersionId") else { return nil }
-        return Self.decoded(try await iam("GetPolicyVersion", ["PolicyArn": arn, "VersionId": version], ignoring: "NoSuchEntity")?.text("Document"))
+        guard
+            let version = try await iam("GetPolicy", ["PolicyArn": arn], ignoring: "NoSuchEntity")?.text(
+                "DefaultVersionId")
+        else { return nil }
+        return Self.decoded(
+            try await iam("GetPolicyVersion", ["PolicyArn": arn, "VersionId": version], ignoring: "NoSuchEntity")?.text(
+                "Document"))
     }
 
     func groups() async throws -> [Grantee] {
         guard kind == .user else { return [] }
-        return try await callWithName("ListGroupsForUser", Self.maxPageSize)?.texts("GroupName").map { Grantee(kind: .group, name: $0, client: client) } ?? []
+        return try await callWithName("ListGroupsForUser", Self.maxPageSize)?.texts("GroupName").map {
+            Grantee(kind: .group, name: $0, client: client)
+        } ?? []
     }
 
-    private static func decoded(_ document: String?) -> String? { document.map { String(decoding: $0.percentDecoded, as: UTF8.self) } }
+    private static func decoded(_ document: String?) -> String? {
+        document.map { String(decoding: $0.percentDecoded, as: UTF8.self) }
+    }
 
     // MARK: Changing
 
@@ -63,41 +82,61 @@ struct Grantee {
         if try await inlinePolicy(grant.policyName) == grant.document { return false }
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
         let policy = ["PolicyName": grant.policyName, "PolicyDocument": grant.document]
-        if !isAttached, try await callWithName("Put\(kind.rawValue)Policy", policy, ignoring: "LimitExceeded") != nil { return true }
+        if !isAttached, try await callWithName("Put\(kind.rawValue)Policy", policy, ignoring: "LimitExceeded") != nil {
+            return true
+        }
         let isNew = isAttached ? false : try await iam("CreatePolicy", policy, ignoring: "EntityAlreadyExists") != nil
         guard try await managedPolicy(grant.managedARN) == grant.document else {
-            throw CommandFailure(description: "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again")
+            throw CommandFailure(
+                description:
+                    "somebody has changed the policy \(grant.managedARN); detach and delete it, and run the command again"
+            )
         }
         if isAttached { return false }
-        if try await callWithName("Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "LimitExceeded") != nil { return true }
+        if try await callWithName(
+            "Attach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "LimitExceeded") != nil
+        {
+            return true
+        }
         if isNew { await deleteIfUnused(grant) }
-        throw CommandFailure(description: "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them")
+        throw CommandFailure(
+            description:
+                "\(displayName) has no room for another policy; revoke some grants, and grant a pattern that covers them"
+        )
     }
 
     /// - Returns: Whether there was such a grant.
     func remove(_ grant: SecretGrant) async throws -> Bool {
         let isAttached = try await attachedPolicyARNs().contains(grant.managedARN)
-        let wasInline = try await callWithName("Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], ignoring: "NoSuchEntity") != nil
+        let wasInline =
+            try await callWithName(
+                "Delete\(kind.rawValue)Policy", ["PolicyName": grant.policyName], ignoring: "NoSuchEntity") != nil
         guard isAttached else { return wasInline }
-        try await callWithName("Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "NoSuchEntity")
+        try await callWithName(
+            "Detach\(kind.rawValue)Policy", ["PolicyArn": grant.managedARN], ignoring: "NoSuchEntity")
         await deleteIfUnused(grant)
         return true
     }
 
     /// IAM refuses the deletion while anybody else has the grant. A leftover unattached policy allows nothing, so
     /// errors are ignored.
-    private func deleteIfUnused(_ grant: SecretGrant) async { _ = try? await client.iam("DeletePolicy", ["PolicyArn": grant.managedARN]) }
+    private func deleteIfUnused(_ grant: SecretGrant) async {
+        _ = try? await client.iam("DeletePolicy", ["PolicyArn": grant.managedARN])
+    }
 
     // MARK: Calls
 
     @discardableResult
-    private func callWithName(_ action: String, _ form: [String: String] = [:], ignoring expected: String = "") async throws -> XMLAnswer? {
+    private func callWithName(_ action: String, _ form: [String: String] = [:], ignoring expected: String = "")
+        async throws -> XMLAnswer?
+    {
         try await iam(action, form.merging(["\(kind.rawValue)Name": name]) { own, _ in own }, ignoring: expected)
     }
 
     /// - Returns: Nil if the call fails with the expected error code.
     private func iam(_ action: String, _ form: [String: String], ignoring expected: String) async throws -> XMLAnswer? {
-        do { return try await Self.retrying { try await client.iam(action, form) } } catch let failure as ClientFailure {
+        do { return try await Self.retrying { try await client.iam(action, form) } } catch let failure as ClientFailure
+        {
             guard failure.code == expected else { throw failure }
             return nil
         }
@@ -108,7 +147,9 @@ struct Grantee {
     static func retrying<Answer>(_ call: () async throws -> Answer) async throws -> Answer {
         for attempt in 1..<attemptsMax {
             do { return try await call() } catch let failure as ClientFailure {
-                guard let code = failure.code, failure.isRetryable || code.hasPrefix("Throttling") else { throw failure }
+                guard let code = failure.code, failure.isRetryable || code.hasPrefix("Throttling") else {
+                    throw failure
+                }
             }
             try await Task.sleep(for: .milliseconds(Int.random(in: 10...20) << attempt))
         }

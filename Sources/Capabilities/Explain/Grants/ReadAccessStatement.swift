@@ -9,7 +9,8 @@ struct ReadAccessStatement {
 
     static func all(in document: String) -> [ReadAccessStatement] {
         let policy = try? JSONReader.read(document.utf8.span.bytes)
-        return values(policy?["Statement"]).enumerated().map { ReadAccessStatement(number: $0 + 1, members: $1) }.filter(\.allowsReading)
+        return values(policy?["Statement"]).enumerated().map { ReadAccessStatement(number: $0 + 1, members: $1) }
+            .filter(\.allowsReading)
     }
 
     private static func values(_ value: JSONValue?) -> [JSONValue] {
@@ -19,9 +20,12 @@ struct ReadAccessStatement {
     private func texts(_ name: String) -> [String]? { members[name].map { Self.values($0).compactMap(\.text) } }
 
     private var allowsReading: Bool {
-        func namesReading(_ action: String) -> Bool { Glob(action.lowercased()).overlaps(Glob("secretsmanager:getsecretvalue")) }
+        func namesReading(_ action: String) -> Bool {
+            Glob(action.lowercased()).overlaps(Glob("secretsmanager:getsecretvalue"))
+        }
         guard members["Effect"]?.text == "Allow" else { return false }
-        return texts("Action")?.contains(where: namesReading) ?? !(texts("NotAction") ?? []).contains(where: namesReading)
+        return texts("Action")?.contains(where: namesReading) ?? !(texts("NotAction") ?? []).contains(
+            where: namesReading)
     }
 
     var hasConditions: Bool { members["Condition"] != nil }
@@ -29,7 +33,9 @@ struct ReadAccessStatement {
     /// Whether the statement covers any secret that the ARN pattern matches. With `NotResource` it does, unless that
     /// lists this exact ARN.
     func covers(_ secrets: String) -> Bool {
-        func fields(_ arn: String) -> [String] { arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map(String.init) }
+        func fields(_ arn: String) -> [String] {
+            arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).map(String.init)
+        }
         guard let resources = texts("Resource") else { return texts("NotResource")?.contains(secrets) != true }
         // Fields that a short ARN omits match everything.
         return resources.contains { resource in
@@ -44,7 +50,9 @@ struct ReadAccessStatement {
     func names(_ arn: String) -> Bool {
         guard let principal = members["Principal"] else { return true }
         let fields = arn.split(separator: ":", omittingEmptySubsequences: false)
-        let sessions = arn.contains(":role/") ? ":\(fields.dropLast().last ?? ""):assumed-role/\(arn.split(separator: "/").last ?? "")/" : nil
+        let sessions =
+            arn.contains(":role/")
+            ? ":\(fields.dropLast().last ?? ""):assumed-role/\(arn.split(separator: "/").last ?? "")/" : nil
         return Self.values(principal["AWS"] ?? principal).compactMap(\.text).contains { name in
             name == "*" || name == arn || sessions.map { name.contains($0) } == true
         }

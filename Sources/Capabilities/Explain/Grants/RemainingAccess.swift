@@ -17,29 +17,47 @@ struct RemainingAccess {
         } catch { unchecked.append("the other policies of \(grantee.displayName): \(error)") }
         // A secret's policy cannot name a group.
         guard grantee.kind != .group else { return }
-        do { try await searchSecrets(for: arn, grant, grantee.client) } catch { unchecked.append("the policies of the secrets: \(error)") }
+        do { try await searchSecrets(for: arn, grant, grantee.client) } catch {
+            unchecked.append("the policies of the secrets: \(error)")
+        }
     }
 
     private mutating func searchPolicies(of holder: Grantee, _ grant: SecretGrant) async throws {
         for name in try await holder.inlinePolicyNames() {
-            collectStatements(try await holder.inlinePolicy(name), "the policy \(name) of \(holder.displayName)") { $0.covers(grant.secretsARN) }
+            collectStatements(try await holder.inlinePolicy(name), "the policy \(name) of \(holder.displayName)") {
+                $0.covers(grant.secretsARN)
+            }
         }
         for arn in try await holder.attachedPolicyARNs() {
-            collectStatements(try await holder.managedPolicy(arn), "the policy \(arn), attached to \(holder.displayName)") { $0.covers(grant.secretsARN) }
+            collectStatements(
+                try await holder.managedPolicy(arn), "the policy \(arn), attached to \(holder.displayName)"
+            ) { $0.covers(grant.secretsARN) }
         }
     }
 
-    private mutating func searchSecrets(for principal: String, _ grant: SecretGrant, _ client: CommandClient) async throws {
+    private mutating func searchSecrets(for principal: String, _ grant: SecretGrant, _ client: CommandClient)
+        async throws
+    {
         var token = String?.none
         var count = 0
         repeat {
-            let page = try await Grantee.retrying { try await client.secretsManager("ListSecrets") { Self.list(grant.pattern, after: token, &$0) } }
+            let page = try await Grantee.retrying {
+                try await client.secretsManager("ListSecrets") { Self.list(grant.pattern, after: token, &$0) }
+            }
             for secret in page.list("SecretList") {
-                guard let name = secret["Name"]?.text, let arn = secret["ARN"]?.text, Glob(grant.pattern.text).overlaps(Glob(name)) else { continue }
+                guard let name = secret["Name"]?.text, let arn = secret["ARN"]?.text,
+                    Glob(grant.pattern.text).overlaps(Glob(name))
+                else { continue }
                 count += 1
-                guard count <= Self.secretsMax else { throw CommandFailure(description: "only the first \(Self.secretsMax) were read") }
-                let answer = try await Grantee.retrying { try await client.secretsManager("GetResourcePolicy") { $0.member("SecretId", arn) } }
-                collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") { $0.names(principal) && $0.covers(arn) }
+                guard count <= Self.secretsMax else {
+                    throw CommandFailure(description: "only the first \(Self.secretsMax) were read")
+                }
+                let answer = try await Grantee.retrying {
+                    try await client.secretsManager("GetResourcePolicy") { $0.member("SecretId", arn) }
+                }
+                collectStatements(answer["ResourcePolicy"]?.text, "the policy of the secret \(name)") {
+                    $0.names(principal) && $0.covers(arn)
+                }
             }
             token = page["NextToken"]?.text
         } while token != nil
@@ -60,9 +78,13 @@ struct RemainingAccess {
         }
     }
 
-    private mutating func collectStatements(_ document: String?, _ location: String, where applies: (ReadAccessStatement) -> Bool) {
+    private mutating func collectStatements(
+        _ document: String?, _ location: String, where applies: (ReadAccessStatement) -> Bool
+    ) {
         for statement in ReadAccessStatement.all(in: document ?? "") where applies(statement) {
-            statements.append("statement \(statement.number) of \(location)" + (statement.hasConditions ? ", if its conditions hold" : ""))
+            statements.append(
+                "statement \(statement.number) of \(location)"
+                    + (statement.hasConditions ? ", if its conditions hold" : ""))
         }
     }
 }

@@ -22,8 +22,11 @@ struct SecretGrant {
     /// The digest distinguishes patterns that differ only in case, or in characters that a policy name cannot contain.
     var policyName: String {
         let words = pattern.text.split { !$0.isLetter && !$0.isNumber }.joined(separator: "-").prefix(64)
-        return ["conclave", access.rawValue, String(words), String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16))]
-            .filter { !$0.isEmpty }.joined(separator: "-")
+        return [
+            "conclave", access.rawValue, String(words),
+            String(SHA256.hash(pattern.text.utf8.span.bytes).hex.prefix(16)),
+        ]
+        .filter { !$0.isEmpty }.joined(separator: "-")
     }
 
     /// The ARN pattern of the secrets. It matches every region, since the account's identities apply in all of them.
@@ -61,8 +64,13 @@ struct SecretGrant {
         }
         let reading = ["GetSecretValue", "DescribeSecret", "ListSecretVersionIds"]
         let keys = Statement(
-            actions: ["kms:Decrypt"] + (access == .write ? ["kms:GenerateDataKey"] : []), resource: "arn:\(partition):kms:*:\(account):key/*",
-            conditions: ["StringLike": ["kms:ViaService": "secretsmanager.*.amazonaws.com", "kms:EncryptionContext:SecretARN": secretsARN]])
+            actions: ["kms:Decrypt"] + (access == .write ? ["kms:GenerateDataKey"] : []),
+            resource: "arn:\(partition):kms:*:\(account):key/*",
+            conditions: [
+                "StringLike": [
+                    "kms:ViaService": "secretsmanager.*.amazonaws.com", "kms:EncryptionContext:SecretARN": secretsARN,
+                ]
+            ])
         guard access == .write else { return [allow(reading), keys] }
         return [
             allow(reading + ["PutSecretValue", "UpdateSecretVersionStage", "RestoreSecret"]),
@@ -72,7 +80,10 @@ struct SecretGrant {
             // the secret would drop its own policy.
             allow(
                 ["UpdateSecret", "DeleteSecret"],
-                if: ["Null": ["secretsmanager:KmsKeyId": "true"], "BoolIfExists": ["secretsmanager:ForceDeleteWithoutRecovery": "false"]]),
+                if: [
+                    "Null": ["secretsmanager:KmsKeyId": "true"],
+                    "BoolIfExists": ["secretsmanager:ForceDeleteWithoutRecovery": "false"],
+                ]),
             keys,
         ]
     }

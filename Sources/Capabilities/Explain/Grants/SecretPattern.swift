@@ -12,16 +12,23 @@ struct SecretPattern {
     let text: String
 
     init(_ text: String) throws(InvalidValue) {
-        guard !text.hasPrefix("arn:") else { throw InvalidValue("is an ARN; give the secret's name, without the random suffix") }
+        guard !text.hasPrefix("arn:") else {
+            throw InvalidValue("is an ARN; give the secret's name, without the random suffix")
+        }
         guard !text.hasPrefix("ssm:") else {
-            throw InvalidValue("names parameters, but grants cover only secrets; write an IAM policy with ssm: actions, and attach it with 'aws iam'")
+            throw InvalidValue(
+                "names parameters, but grants cover only secrets; write an IAM policy with ssm: actions, and attach it with 'aws iam'"
+            )
         }
         guard !text.hasSuffix("/") else { throw InvalidValue("ends in '/'; for the secrets in that folder, add '*'") }
         guard text.isVisibleASCII, text.utf8.count <= Self.byteCountMax, SecretName(Glob(text).example) != nil else {
-            throw InvalidValue("is not a name of secrets: use up to 512 letters, digits and -/_+=.@!, the wildcards * and ?, and ${VARIABLE}")
+            throw InvalidValue(
+                "is not a name of secrets: use up to 512 letters, digits and -/_+=.@!, the wildcards * and ?, and ${VARIABLE}"
+            )
         }
         for variable in Glob(text).variables where !Self.describesCaller(variable) {
-            throw InvalidValue("has an unsupported variable; use \(Self.variables.joined(separator: ", ")) or aws:PrincipalTag/KEY")
+            throw InvalidValue(
+                "has an unsupported variable; use \(Self.variables.joined(separator: ", ")) or aws:PrincipalTag/KEY")
         }
         self.text = text
     }
@@ -29,7 +36,8 @@ struct SecretPattern {
     private static func describesCaller(_ variable: String) -> Bool {
         let key = variable.lowercased()
         let tags = "aws:principaltag/"
-        return variables.contains { $0.lowercased() == key } || (key.hasPrefix(tags) && SecretName(String(key.dropFirst(tags.count))) != nil)
+        return variables.contains { $0.lowercased() == key }
+            || (key.hasPrefix(tags) && SecretName(String(key.dropFirst(tags.count))) != nil)
     }
 
     /// The last field of the secrets' ARNs. The suffix has exactly six characters, so no wildcard in the name can match

@@ -22,15 +22,25 @@ struct AccessReasons {
 extension AccessReasons {
     init(_ evaluation: ConditionalAccess, _ locator: StatementLocator) {
         // Omit a stand-in's identity policy: it is synthetic and has no source.
-        let grants = evaluation.grants.filter { $0.kind == .resource || $0.kind == .identity && !locator.sources.isEmpty }.prefix(Self.listedMax)
-        statements = grants.map { SecretAccess.Statement(place: locator.place(of: $0), policyArn: $0.policyARN, sid: $0.sid) }
+        let grants = evaluation.grants.filter {
+            $0.kind == .resource || $0.kind == .identity && !locator.sources.isEmpty
+        }.prefix(Self.listedMax)
+        statements = grants.map {
+            SecretAccess.Statement(place: locator.place(of: $0), policyArn: $0.policyARN, sid: $0.sid)
+        }
         var remainingByteCount = Self.conditionBytesMax
         var isTruncated = false
-        for (terms, separator) in evaluation.requiredAllows.map({ ($0, " and ") }) + evaluation.denials.map({ ([$0], " or ") }) {
-            let text = terms.map { "\($0.conditions.joined(separator: separator)) (\(locator.place(of: $0.statement)))" }.joined(separator: ", or ")
+        for (terms, separator) in evaluation.requiredAllows.map({ ($0, " and ") })
+            + evaluation.denials.map({ ([$0], " or ") })
+        {
+            let text = terms.map {
+                "\($0.conditions.joined(separator: separator)) (\(locator.place(of: $0.statement)))"
+            }.joined(separator: ", or ")
             remainingByteCount -= text.utf8.count
             if remainingByteCount < 0 || terms.isEmpty { isTruncated = true } else { onlyIf.append(text) }
         }
-        if isTruncated { onlyIf.append("more conditions hold than can be listed; 'conclave access explain' decides one call") }
+        if isTruncated {
+            onlyIf.append("more conditions hold than can be listed; 'conclave access explain' decides one call")
+        }
     }
 }

@@ -8,7 +8,9 @@ internal import State
 /// A principal whose access is being analyzed. It also knows which condition keys of its calls are undetermined.
 struct AnalyzedPrincipal: RequestOrigin {
     struct Name: Hashable {
-        private static let order: [SecretAccess.Kind] = [.root, .user, .role, .session, .account, .external, .public, .service, .provider]
+        private static let order: [SecretAccess.Kind] = [
+            .root, .user, .role, .session, .account, .external, .public, .service, .provider,
+        ]
 
         let kind: SecretAccess.Kind
         /// An ARN, `*`, or the name of a service or an identity provider.
@@ -48,7 +50,8 @@ struct AnalyzedPrincipal: RequestOrigin {
         let isAnybody = [.account, .public].contains(name.kind)
         let hasSessions = name.kind == .role || localCaller == nil || name.kind == .session
         switch key {
-        case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer): return true
+        case .known(.currentTime), .known(.epochTime), .known(.sourceIP), .known(.userAgent), .known(.referer):
+            return true
         // Users, too, can call with temporary credentials.
         case .known(.tokenIssueTime), .known(.multiFactorAuthPresent): return true
         case .known(.userID), .known(.sourceIdentity), .known(.federatedProvider): return hasSessions
@@ -62,9 +65,15 @@ struct AnalyzedPrincipal: RequestOrigin {
 
     /// - Parameter resourcePolicy: How sentences refer to the resource's policy.
     func reasons(_ evaluation: ConditionalAccess, resourcePolicy: String) -> AccessReasons {
-        AccessReasons(evaluation, StatementLocator(caller: localCaller?.displayName ?? name.text, sources: localCaller?.sources ?? [], resourcePolicy: resourcePolicy))
+        AccessReasons(
+            evaluation,
+            StatementLocator(
+                caller: localCaller?.displayName ?? name.text, sources: localCaller?.sources ?? [],
+                resourcePolicy: resourcePolicy))
     }
 
     /// The condition on all access from another account: that account must allow it too.
-    var crossAccountCondition: AccessReasons { AccessReasons(onlyIf: localCaller == nil ? ["the caller's own account allows it"] : []) }
+    var crossAccountCondition: AccessReasons {
+        AccessReasons(onlyIf: localCaller == nil ? ["the caller's own account allows it"] : [])
+    }
 }

@@ -21,17 +21,21 @@ struct ListSecretAccess: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> SecretAccess {
         guard !secret.hasPrefix("ssm:") else {
-            throw OperatorError("who-can covers only secrets; for a parameter, ask about each principal with 'conclave access explain'")
+            throw OperatorError(
+                "who-can covers only secrets; for a parameter, ask about each principal with 'conclave access explain'")
         }
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
         // Use the same error for a missing and a forbidden secret, so that it does not reveal what exists.
-        let missing = OperatorError("there is no secret '\(secret)'" + (viewer.account == nil ? "" : " that you may describe"))
+        let missing = OperatorError(
+            "there is no secret '\(secret)'" + (viewer.account == nil ? "" : " that you may describe"))
         guard let found = try await runBlocking({ try find(for: viewer.account, services) }),
             await viewer.mayDescribe(found.arn)
         else { throw missing }
         return try await runBlocking { [only = viewer.onlyAccount] in
-            guard let analyzer = try SecretAccessAnalyzer(of: found.address, services, within: only) else { throw missing }
+            guard let analyzer = try SecretAccessAnalyzer(of: found.address, services, within: only) else {
+                throw missing
+            }
             return try page(of: analyzer)
         }
     }
@@ -42,16 +46,22 @@ struct ListSecretAccess: AdminQuery {
     private func find(for account: AccountID?, _ services: Services) throws -> (address: SecretAddress, arn: String)? {
         let identifier = SecretIdentifier(secret, in: services.scope)
         if case .elsewhere(_, let region) = identifier {
-            throw OperatorError("'\(secret)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)")
+            throw OperatorError(
+                "'\(secret)' is a secret of the region \(region): ask a node of that region, this one is of \(services.scope.region)"
+            )
         }
         var found: [(address: SecretAddress, arn: String)] = []
         for account in try account.map({ [$0] }) ?? services.identities.accountIDs() {
-            guard let address = identifier.address(for: account), let stored = try services.state.store.protection(of: address) else { continue }
+            guard let address = identifier.address(for: account),
+                let stored = try services.state.store.protection(of: address)
+            else { continue }
             let arn = services.identities.facts(of: stored).arn
             if found.last?.arn != arn { found.append((address, arn)) }
         }
         guard found.count <= 1 else {
-            throw OperatorError("\(found.count) accounts have a secret '\(secret)': give an ARN, such as \(found[0].arn) or \(found[1].arn)")
+            throw OperatorError(
+                "\(found.count) accounts have a secret '\(secret)': give an ARN, such as \(found[0].arn) or \(found[1].arn)"
+            )
         }
         return found.first
     }
@@ -63,7 +73,9 @@ struct ListSecretAccess: AdminQuery {
         var trust = RoleTrustAnalyzer(analyzer.directory)
         var byteCount = 0
         for (number, name) in rest.enumerated() {
-            var isFull = number > 0 && (page.principals.count >= Self.entriesMax || byteCount >= Self.byteCountMax || .now >= deadline)
+            var isFull =
+                number > 0
+                && (page.principals.count >= Self.entriesMax || byteCount >= Self.byteCountMax || .now >= deadline)
             if !isFull, let party = try analyzer.directory.resolve(name), var entry = try analyzer.entry(for: party) {
                 if let role = party.role {
                     let (trusted, end) = try trust.trusted(by: role, until: deadline)

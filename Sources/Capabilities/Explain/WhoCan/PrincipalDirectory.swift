@@ -19,7 +19,9 @@ struct PrincipalDirectory {
     /// The account's users and roles.
     var members: [AnalyzedPrincipal.Name] {
         let role = "arn:\(partition):iam::\(id):role/"
-        return account.identities.principalARNs.map { AnalyzedPrincipal.Name(kind: $0.hasPrefix(role) ? .role : .user, text: $0) }
+        return account.identities.principalARNs.map {
+            AnalyzedPrincipal.Name(kind: $0.hasPrefix(role) ? .role : .user, text: $0)
+        }
     }
 
     /// - Returns: Nil if the user or role no longer exists.
@@ -28,22 +30,31 @@ struct PrincipalDirectory {
         case .everyone: return AnalyzedPrincipal.Name(kind: .public, text: "*")
         case .service(let name): return AnalyzedPrincipal.Name(kind: .service, text: name)
         case .provider(let name): return AnalyzedPrincipal.Name(kind: .provider, text: name)
-        case .account(let other): return other == id ? root : AnalyzedPrincipal.Name(kind: .account, text: "arn:\(partition):iam::\(other):root")
+        case .account(let other):
+            return other == id
+                ? root : AnalyzedPrincipal.Name(kind: .account, text: "arn:\(partition):iam::\(other):root")
         case .arn(let arn): return name(of: arn, id: nil)
-        case .id(let id): return try (account.identities.principalARN(id) ?? services.identities.arn(ofPrincipal: id)).map { name(of: $0, id: id) }
+        case .id(let id):
+            return try (account.identities.principalARN(id) ?? services.identities.arn(ofPrincipal: id)).map {
+                name(of: $0, id: id)
+            }
         }
     }
 
     private func name(of arn: String, id identityID: String?) -> AnalyzedPrincipal.Name {
-        guard ResourceName(arn: arn)?.account == id else { return AnalyzedPrincipal.Name(kind: .external, text: arn, id: identityID) }
-        return AnalyzedPrincipal.Name(kind: arn.contains(":sts::\(id):") ? .session : arn.contains(":\(id):role/") ? .role : .user, text: arn)
+        guard ResourceName(arn: arn)?.account == id else {
+            return AnalyzedPrincipal.Name(kind: .external, text: arn, id: identityID)
+        }
+        return AnalyzedPrincipal.Name(
+            kind: arn.contains(":sts::\(id):") ? .session : arn.contains(":\(id):role/") ? .role : .user, text: arn)
     }
 
     /// - Returns: Nil if the principal cannot sign calls, for example because it no longer exists or has an unreadable
     ///   policy.
     func resolve(_ name: AnalyzedPrincipal.Name) throws -> AnalyzedPrincipal? {
         switch name.kind {
-        case .root, .user, .role, .session: try name.text.contains(":sts::\(id):federated-user/") ? standIn(for: name) : member(name)
+        case .root, .user, .role, .session:
+            try name.text.contains(":sts::\(id):federated-user/") ? standIn(for: name) : member(name)
         case .account, .external, .public: try standIn(for: name)
         case .service, .provider: nil
         }
@@ -53,12 +64,19 @@ struct PrincipalDirectory {
         let caller: QueriedCaller
         do { caller = try QueriedCaller(name.text, services) } catch is OperatorError { return nil }
         let identities = caller.account.identities
-        guard !identities.isDisabled, let rights = CallerRights(caller.principal, in: caller.account) else { return nil }
-        var party = AnalyzedPrincipal(name: name, principal: caller.principal, rights: rights, now: caller.now, region: caller.region, localCaller: caller)
-        guard caller.principal.session != nil, let trust = AssumableRole(rights.arn, in: identities)?.trustPolicy else { return party }
+        guard !identities.isDisabled, let rights = CallerRights(caller.principal, in: caller.account) else {
+            return nil
+        }
+        var party = AnalyzedPrincipal(
+            name: name, principal: caller.principal, rights: rights, now: caller.now, region: caller.region,
+            localCaller: caller)
+        guard caller.principal.session != nil, let trust = AssumableRole(rights.arn, in: identities)?.trustPolicy else {
+            return party
+        }
         party.allowsSessionTags = trust.mayAllow(Action("sts:TagSession"))
         guard name.kind == .role, let role = ResourceName(arn: rights.arn) else { return party }
-        party.role = AnalyzedPrincipal.Role(name: role, trust: trust, facts: identities.resourceAttributes(of: rights.arn))
+        party.role = AnalyzedPrincipal.Role(
+            name: role, trust: trust, facts: identities.resourceAttributes(of: rights.arn))
         return party
     }
 
@@ -67,13 +85,16 @@ struct PrincipalDirectory {
         // The fallback is an account number that no real account has.
         let other = ResourceName(arn: name.text)?.account ?? Principal.anonymous.account
         guard let otherID = AccountID(other) else { return nil }
-        let path = name.text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.split(separator: "/").map(String.init) ?? []
+        let path =
+            name.text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.split(separator: "/")
+            .map(String.init) ?? []
         let now = services.now()
         let last = path.last ?? ""
         func session(_ source: Session.Source, _ name: String) -> Principal {
             let second = now.millisecondsSince1970 / 1_000
             return Principal(
-                .session(Session(source, name: name, issuedAt: second, expiresAt: second)), in: other, accessKeyID: "", partition: partition)
+                .session(Session(source, name: name, issuedAt: second, expiresAt: second)), in: other, accessKeyID: "",
+                partition: partition)
         }
         let (principal, caller): (Principal, Caller)
         var arn = name.text
@@ -94,10 +115,12 @@ struct PrincipalDirectory {
             principal = Principal(.user(user), in: other, accessKeyID: "", partition: partition)
             caller = .identity(arn: name.kind == .external ? arn : principal.arn, id: name.id)
         }
-        let everything = try Policy(stored: #"{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#, for: .identity)
+        let everything = try Policy(
+            stored: #"{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#, for: .identity)
         let rights = CallerRights(
             caller: caller, policies: CallerPolicies(identity: PolicySet([everything])), tags: [:], arn: arn,
             basis: AccessBasis(account: otherID, revision: 0))
-        return AnalyzedPrincipal(name: name, principal: principal, rights: rights, now: now, region: services.scope.region)
+        return AnalyzedPrincipal(
+            name: name, principal: principal, rights: rights, now: now, region: services.scope.region)
     }
 }

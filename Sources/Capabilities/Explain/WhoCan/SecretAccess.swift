@@ -72,6 +72,8 @@ extension SecretAccess.Entry {
             let found = grants.filter { $0.access == access }
             return found.isEmpty ? .no : found.contains(where: \.onlyIf.isEmpty) ? .yes : .conditional
         }
-        self.init(principal: name.text, type: name.kind, read: certainty(of: .read), change: certainty(of: .change), grants: grants)
+        self.init(
+            principal: name.text, type: name.kind, read: certainty(of: .read), change: certainty(of: .change),
+            grants: grants)
     }
 }

@@ -22,7 +22,9 @@ extension AccessCommands {
             var all = try await transport.send(ListSecretAccess(secret: secret))
             while let token = all.nextToken {
                 let page = try await transport.send(ListSecretAccess(secret: secret, nextToken: token))
-                guard page.secret == all.secret else { throw CommandFailure(description: "the secret was replaced meanwhile; run the command again") }
+                guard page.secret == all.secret else {
+                    throw CommandFailure(description: "the secret was replaced meanwhile; run the command again")
+                }
                 all.principals += page.principals
                 all.nextToken = page.nextToken
             }
@@ -35,7 +37,10 @@ extension SecretAccess {
     /// Formats a table, followed by each principal's reasons.
     fileprivate var text: String {
         let rows = principals.map { [$0.principal, $0.type.rawValue, $0.read.rawValue, $0.change.rawValue] }
-        let parts = [([secret] + notes).map { $0.asOneLine + "\n" }.joined(), TextTable.text(["PRINCIPAL", "TYPE", "READ", "CHANGE"], rows)]
+        let parts = [
+            ([secret] + notes).map { $0.asOneLine + "\n" }.joined(),
+            TextTable.text(["PRINCIPAL", "TYPE", "READ", "CHANGE"], rows),
+        ]
         return (parts + principals.map { $0.lines.map { $0.asOneLine + "\n" }.joined() }).joined(separator: "\n")
     }
 }
@@ -46,12 +51,16 @@ extension SecretAccess.Entry {
         for grant in grants {
             let actions = grant.actions.map { $0.split(separator: ":").last ?? "" }.joined(separator: ", ")
             lines.append(grant.access == .read ? "  can read" : "  can change: \(actions)")
-            lines += (type == .root ? ["    as the root of the account"] : []) + grant.statements.map { "    by \($0.place)" }
+            lines +=
+                (type == .root ? ["    as the root of the account"] : [])
+                + grant.statements.map { "    by \($0.place)" }
             lines += grant.onlyIf.map { "    only if \($0)" }
         }
         guard let assumedBy else { return lines }
         lines += assumedBy.flatMap { ["  can be assumed by \($0.principal)"] + $0.onlyIf.map { "    only if \($0)" } }
-        if assumedByIsTruncated == true { return lines + ["  others may be able to assume it too: see its trust policy"] }
+        if assumedByIsTruncated == true {
+            return lines + ["  others may be able to assume it too: see its trust policy"]
+        }
         return lines + (assumedBy.isEmpty ? ["  nobody can assume it now"] : [])
     }
 }

@@ -28,13 +28,15 @@ enum CreateAccessKey: IAMOperation {
 
     static func run(_ input: IAMInput<Request>, _ call: Call) throws(APIError) -> Reply<Output> {
         let account = call.account.description
-        let id = AccessKeyID.make(prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let id = AccessKeyID.make(
+            prefix: .longTerm, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         let secret = AccessKey.random(account: account, generation: 0).secret
         let wrapped = call.services.state.store.keyring.wrapCredential(secret, accessKeyID: id, account: account)
         call.record(issued: id)
         return try call.changeIdentities { iam throws(IdentityFailure) in
             Output(
-                key: try iam.createAccessKey(of: try call.user(input.request.userName), id: id, wrappedSecret: wrapped, at: call.second),
+                key: try iam.createAccessKey(
+                    of: try call.user(input.request.userName), id: id, wrappedSecret: wrapped, at: call.second),
                 secret: secret)
         }
     }
@@ -53,8 +55,12 @@ enum ListAccessKeys: IAMRead {
         }
     }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<AccessKeyMetadata> {
-        PageOutput("AccessKeyMetadata", try iam.accessKeys(of: try call.user(request.userName), try request.page.request())) { $1.key($0) }
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<AccessKeyMetadata>
+    {
+        PageOutput(
+            "AccessKeyMetadata", try iam.accessKeys(of: try call.user(request.userName), try request.page.request())
+        ) { $1.key($0) }
     }
 }
 
@@ -73,7 +79,9 @@ enum UpdateAccessKey: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.setAccessKey(request.id, of: try call.user(request.userName), active: request.isActive)
         return NoResult()
     }
@@ -92,7 +100,9 @@ enum DeleteAccessKey: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.deleteAccessKey(request.id, of: try call.user(request.userName))
         return NoResult()
     }
@@ -126,10 +136,12 @@ enum GetAccessKeyLastUsed: IAMOperation {
     static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
     static func run(_ input: IAMInput<Request>, _ call: Call) throws(APIError) -> Reply<Output> {
-        try call.identities { iam throws(IdentityFailure) in iam.lastUse(ofAccessKey: input.request.id) }.map { found throws(APIError) in
+        try call.identities { iam throws(IdentityFailure) in iam.lastUse(ofAccessKey: input.request.id) }.map {
+            found throws(APIError) in
             guard let found else {
                 // Unlike other access-denied messages, this one has no colon after "perform".
-                let refusal = "User: \(call.principal.arn) is not authorized to perform iam:\(name) on resource: access key \(input.request.id)"
+                let refusal =
+                    "User: \(call.principal.arn) is not authorized to perform iam:\(name) on resource: access key \(input.request.id)"
                 throw APIError(.accessDenied, refusal)
             }
             return Output(userName: found.userName, use: found.use)

@@ -20,7 +20,9 @@ enum CreateAccountAlias: IAMChange {
 
     static func subject(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
 
-    static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.createAlias(request.alias)
         return NoResult()
     }
@@ -31,7 +33,9 @@ enum DeleteAccountAlias: IAMChange {
 
     static func subject(of request: AliasRequest, _ call: Call) -> Resource { .wholeAccount }
 
-    static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: AliasRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.deleteAlias(request.alias)
         return NoResult()
     }
@@ -52,7 +56,9 @@ enum ListAccountAliases: IAMRead {
 
     static func subject(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
 
-    static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
         _ = try request.request()
         return Output(alias: iam.alias)
     }
@@ -78,7 +84,9 @@ enum GetAccountSummary: IAMRead {
 
     static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource { .wholeAccount }
 
-    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
         do {
             let rootKeys = try call.services.state.store.accessKeys().filter { $0.account == call.account }
             // Root keys cannot be deleted, only deactivated, so only active ones count.

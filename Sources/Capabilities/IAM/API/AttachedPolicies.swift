@@ -21,7 +21,9 @@ struct AttachmentRequest<Subject: IAMSubject>: SubjectNaming {
 enum AttachPolicy<Subject: PolicyHolderSubject>: IAMChange {
     static var name: String { "Attach\(Subject.entityType)Policy" }
 
-    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.attachPolicy(request.arn, to: Subject.holder(request.name))
         return NoResult()
     }
@@ -31,7 +33,9 @@ enum AttachPolicy<Subject: PolicyHolderSubject>: IAMChange {
 enum DetachPolicy<Subject: PolicyHolderSubject>: IAMChange {
     static var name: String { "Detach\(Subject.entityType)Policy" }
 
-    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: AttachmentRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.detachPolicy(request.arn, from: Subject.holder(request.name))
         return NoResult()
     }
@@ -51,9 +55,12 @@ enum ListAttachedPolicies<Subject: PolicyHolderSubject>: IAMRead {
         }
     }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<AttachedPolicy> {
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<AttachedPolicy>
+    {
         let page = try iam.attachedPolicies(
-            of: Subject.holder(request.name), try request.path.page.request(), pathPrefix: request.path.pathPrefix ?? "/")
+            of: Subject.holder(request.name), try request.path.page.request(),
+            pathPrefix: request.path.pathPrefix ?? "/")
         return PageOutput("AttachedPolicies", page) { $1.attached($0) }
     }
 }
@@ -76,7 +83,9 @@ enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
         func condition(_ key: ConditionKey) -> ContextValue? { key == .permissionsBoundary ? .text(arn) : nil }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try Subject.setBoundary(request.arn, of: request.name, in: &iam)
         return NoResult()
     }
@@ -86,7 +95,9 @@ enum PutPermissionsBoundary<Subject: BoundedSubject>: IAMChange {
 enum DeletePermissionsBoundary<Subject: BoundedSubject>: IAMChange {
     static var name: String { "Delete\(Subject.entityType)PermissionsBoundary" }
 
-    static func apply(_ request: SubjectRequest<Subject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: SubjectRequest<Subject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try Subject.setBoundary(nil, of: request.name, in: &iam)
         return NoResult()
     }

@@ -12,7 +12,10 @@ enum GetAccountAuthorizationDetails: IAMRead {
 
         init(reading members: inout IAMMembers) {
             let kind = IAMShapes.oneOf(EntityKind.allCases.map(\.rawValue))
-            kinds = Set((members.optional("Filter", QueryList(StringListShape(element: kind))) ?? []).compactMap { EntityKind(rawValue: $0) })
+            kinds = Set(
+                (members.optional("Filter", QueryList(StringListShape(element: kind))) ?? []).compactMap {
+                    EntityKind(rawValue: $0)
+                })
             page = PageMembers(reading: &members)
         }
     }
@@ -23,7 +26,11 @@ enum GetAccountAuthorizationDetails: IAMRead {
         func write(to xml: inout XMLWriter) {
             let details = details.elements
             let users = details.compactMap { detail in
-                if case .user(let user, let groups) = detail.entity { (detail: detail, user: user, groups: groups) } else { nil }
+                if case .user(let user, let groups) = detail.entity {
+                    (detail: detail, user: user, groups: groups)
+                } else {
+                    nil
+                }
             }
             xml.list("UserDetailList", users) { element, xml in
                 xml.identity(element.user.identity, "User")
@@ -31,13 +38,19 @@ enum GetAccountAuthorizationDetails: IAMRead {
                 xml.list("GroupList", element.groups)
                 xml.boundaryAndTags(element.user.permissionsBoundary, element.user.tags)
             }
-            let groups = details.compactMap { detail in if case .group(let group) = detail.entity { (detail: detail, group: group) } else { nil } }
+            let groups = details.compactMap { detail in
+                if case .group(let group) = detail.entity { (detail: detail, group: group) } else { nil }
+            }
             xml.list("GroupDetailList", groups) { element, xml in
                 xml.identity(element.group, "Group")
                 xml.policies(of: element.detail, "Group")
             }
             let roles = details.compactMap { detail in
-                if case .role(let role, let profiles) = detail.entity { (detail: detail, role: role, profiles: profiles) } else { nil }
+                if case .role(let role, let profiles) = detail.entity {
+                    (detail: detail, role: role, profiles: profiles)
+                } else {
+                    nil
+                }
             }
             xml.list("RoleDetailList", roles) { element, xml in
                 xml.role(element.role)
@@ -47,7 +60,11 @@ enum GetAccountAuthorizationDetails: IAMRead {
                 xml.lastUse(of: element.role)
             }
             let policies = details.compactMap { detail in
-                if case .policy(let policy, let versions) = detail.entity { (policy: policy, versions: versions) } else { nil }
+                if case .policy(let policy, let versions) = detail.entity {
+                    (policy: policy, versions: versions)
+                } else {
+                    nil
+                }
             }
             xml.list("Policies", policies) { element, xml in
                 xml.policy(element.policy)
@@ -59,13 +76,16 @@ enum GetAccountAuthorizationDetails: IAMRead {
 
     static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
+    {
         let details = iam.details(try request.page.request(), kinds: request.kinds)
         // Limit the size of one entity: each instance profile repeats its role, and a role cannot be split across
         // pages.
         guard details.elements.allSatisfy({ $0.documentByteCount <= entityByteCountMax }) else {
             throw IdentityFailure(
-                .limitExceeded, "A role and its instance profiles take more than \(entityByteCountMax) bytes. Leave roles out with Filter.")
+                .limitExceeded,
+                "A role and its instance profiles take more than \(entityByteCountMax) bytes. Leave roles out with Filter."
+            )
         }
         return Output(details: details)
     }

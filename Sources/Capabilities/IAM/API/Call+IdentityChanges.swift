@@ -32,7 +32,9 @@ extension Call {
             let output = try iamErrors { () throws(IdentityFailure) in
                 let output = try change(&identities)
                 try identities.checkGrowth(since: account.identities)
-                if let name = identities.recentAWSPolicy(addedSince: account.identities), let reason = unavailableReason(forRecentAWSPolicy: name) {
+                if let name = identities.recentAWSPolicy(addedSince: account.identities),
+                    let reason = unavailableReason(forRecentAWSPolicy: name)
+                {
                     throw IdentityFailure(.invalidInput, reason)
                 }
                 return output
@@ -40,13 +42,17 @@ extension Call {
             let command = account.change(to: identities)
             guard !command.rows.isEmpty else { return .now(output) }
             guard command.rows.allSatisfy(\.fitsEntry) else {
-                throw APIError(.identity(.limitExceeded), "The policy documents of this entity are too long together. Remove white space from them.")
+                throw APIError(
+                    .identity(.limitExceeded),
+                    "The policy documents of this entity are too long together. Remove white space from them.")
             }
             return try services.changes.propose(.changeIdentities(command), self).flatMap { outcome throws(APIError) in
                 guard case .failed(let failure) = outcome else { return .now(output) }
                 // Only root retries here. Other callers' rights are part of the changed account, so their whole call
                 // must be authorized again.
-                guard failure == .accessChanged, principal.kind == .root, attemptsLeft > 1 else { throw APIError(failure) }
+                guard failure == .accessChanged, principal.kind == .root, attemptsLeft > 1 else {
+                    throw APIError(failure)
+                }
                 return try changeIdentities(attemptsLeft: attemptsLeft - 1, change)
             }
         }

@@ -20,7 +20,9 @@ enum CreateGroup: IAMChange {
         call.resource("group", request.name, path: request.path)
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let group = try iam.createGroup(request.name, path: request.path, id: call.newID(.group), at: call.second)
         return ElementOutput("Group") { $0.identity(group, "Group") }
     }
@@ -65,11 +67,16 @@ enum UpdateGroup: IAMChange {
 
         /// AWS requires the permission on both the old and the new ARN.
         func additionalRights(_ call: Call) -> [RequiredPermission] {
-            [RequiredPermission("iam:UpdateGroup", on: .renamed(arn: call.arn("group/\(name)"), name: newName, path: newPath))]
+            [
+                RequiredPermission(
+                    "iam:UpdateGroup", on: .renamed(arn: call.arn("group/\(name)"), name: newName, path: newPath))
+            ]
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.updateGroup(request.name, newName: request.newName, newPath: request.newPath)
         return NoResult()
     }
@@ -78,7 +85,9 @@ enum UpdateGroup: IAMChange {
 enum DeleteGroup: IAMChange {
     static let name = "DeleteGroup"
 
-    static func apply(_ request: SubjectRequest<GroupSubject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: SubjectRequest<GroupSubject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.deleteGroup(request.name)
         return NoResult()
     }
@@ -87,10 +96,16 @@ enum DeleteGroup: IAMChange {
 enum ListGroups: IAMRead {
     static let name = "ListGroups"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource { call.resources("group", path: request.pathPrefix) }
+    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.resources("group", path: request.pathPrefix)
+    }
 
-    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<Identity> {
-        PageOutput("Groups", iam.groups(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { $1.identity($0, "Group") }
+    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<Identity>
+    {
+        PageOutput("Groups", iam.groups(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) {
+            $1.identity($0, "Group")
+        }
     }
 }
 
@@ -100,7 +115,9 @@ enum ListGroupsForUser: IAMRead {
     static func answer(
         _ request: SubjectPageRequest<UserSubject>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<Identity> {
-        PageOutput("Groups", try iam.groups(ofUser: request.name, try request.page.request())) { $1.identity($0, "Group") }
+        PageOutput("Groups", try iam.groups(ofUser: request.name, try request.page.request())) {
+            $1.identity($0, "Group")
+        }
     }
 }
 
@@ -121,7 +138,9 @@ struct MembershipRequest: SubjectNaming {
 enum AddUserToGroup: IAMChange {
     static let name = "AddUserToGroup"
 
-    static func apply(_ request: MembershipRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: MembershipRequest, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.addUser(request.userName, toGroup: request.name)
         return NoResult()
     }
@@ -130,7 +149,9 @@ enum AddUserToGroup: IAMChange {
 enum RemoveUserFromGroup: IAMChange {
     static let name = "RemoveUserFromGroup"
 
-    static func apply(_ request: MembershipRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: MembershipRequest, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.removeUser(request.userName, fromGroup: request.name)
         return NoResult()
     }

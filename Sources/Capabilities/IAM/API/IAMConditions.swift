@@ -20,7 +20,9 @@ extension TaggedRequest {
     func condition(_ key: ConditionKey) -> ContextValue? { tagCondition(key) }
 
     /// Permission to create an entity does not include permission to tag it.
-    func additionalRights(_ call: Call) -> [RequiredPermission] { tags.isEmpty ? [] : [RequiredPermission("iam:Tag\(Subject.entityType)")] }
+    func additionalRights(_ call: Call) -> [RequiredPermission] {
+        tags.isEmpty ? [] : [RequiredPermission("iam:Tag\(Subject.entityType)")]
+    }
 
     fileprivate func tagCondition(_ key: ConditionKey) -> ContextValue? {
         switch key {
@@ -38,7 +40,9 @@ protocol BoundedRequest: TaggedRequest {
 }
 
 extension BoundedRequest {
-    func condition(_ key: ConditionKey) -> ContextValue? { key == .permissionsBoundary ? boundary.map { .text($0) } : tagCondition(key) }
+    func condition(_ key: ConditionKey) -> ContextValue? {
+        key == .permissionsBoundary ? boundary.map { .text($0) } : tagCondition(key)
+    }
 }
 
 extension ConditionKey {

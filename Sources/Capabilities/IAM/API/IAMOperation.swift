@@ -22,9 +22,13 @@ extension IAMOperation {
         return subject(of: input.request, call)
     }
 
-    static func condition(_ key: ConditionKey, of input: IAMInput<Request>) -> ContextValue? { input.request.condition(key) }
+    static func condition(_ key: ConditionKey, of input: IAMInput<Request>) -> ContextValue? {
+        input.request.condition(key)
+    }
 
-    static func additionalPermissions(_ input: IAMInput<Request>, _ call: Call) -> [RequiredPermission] { input.request.additionalRights(call) }
+    static func additionalPermissions(_ input: IAMInput<Request>, _ call: Call) -> [RequiredPermission] {
+        input.request.additionalRights(call)
+    }
 }
 
 /// An IAM operation that only reads the account.
@@ -56,7 +60,8 @@ protocol IAMChange: IAMOperation {
     static var readsOtherAccounts: Bool { get }
 
     /// Applies the change. It is called again if the account was changed concurrently.
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
 }
 
 extension IAMChange {
@@ -64,7 +69,8 @@ extension IAMChange {
     static var readsOtherAccounts: Bool { false }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
-        try (readsOtherAccounts ? call.upToDateDirectory() : .now(call.services.identities)).flatMap { _ throws(APIError) in
+        try (readsOtherAccounts ? call.upToDateDirectory() : .now(call.services.identities)).flatMap {
+            _ throws(APIError) in
             try call.changeIdentities { iam throws(IdentityFailure) in try apply(input.request, to: &iam, call) }
         }
     }
@@ -76,7 +82,9 @@ extension Resource {
 }
 
 extension Call {
-    func newID(_ prefix: UniqueID.Prefix) -> String { UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount)) }
+    func newID(_ prefix: UniqueID.Prefix) -> String {
+        UniqueID.make(prefix, random: SecureRandom.bytes(UniqueID.randomByteCount))
+    }
 
     /// - Parameter name: The resource part of the ARN, with type and path: `user/team/ann`.
     func arn(_ name: String) -> String { "arn:\(services.scope.partition):iam::\(account):\(name)" }

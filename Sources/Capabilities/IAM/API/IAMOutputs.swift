@@ -7,7 +7,8 @@ struct PageOutput<Element: Sendable>: XMLOutput {
     let page: Page<Element>
     let writeElement: @Sendable (Element, inout XMLWriter) -> Void
 
-    init(_ name: String, _ page: Page<Element>, _ writeElement: @escaping @Sendable (Element, inout XMLWriter) -> Void) {
+    init(_ name: String, _ page: Page<Element>, _ writeElement: @escaping @Sendable (Element, inout XMLWriter) -> Void)
+    {
         self.name = name
         self.page = page
         self.writeElement = writeElement

@@ -59,17 +59,22 @@ extension IAMText.Rule {
     private static let nameCharacterSet = CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@-")
 
     static let name = Self(
-        pattern: #"[\w+=,.@-]+"#, message: "It must contain only alphanumeric characters and/or the following: +=,.@_-", matches: isName)
+        pattern: #"[\w+=,.@-]+"#, message: "It must contain only alphanumeric characters and/or the following: +=,.@_-",
+        matches: isName)
     static let instanceProfileName = Self(pattern: #"[\w+=,.@-]+"#, matches: isName)
     static let accessKeyID = Self(pattern: #"[\w]+"#) { !$0.isEmpty && $0.utf8.allSatisfy(wordCharacterSet.contains) }
 
-    @Sendable private static func isName(_ text: String) -> Bool { !text.isEmpty && text.utf8.allSatisfy(nameCharacterSet.contains) }
+    @Sendable private static func isName(_ text: String) -> Bool {
+        !text.isEmpty && text.utf8.allSatisfy(nameCharacterSet.contains)
+    }
 
     static let path = Self(
         pattern: #"(\u002F)|(\u002F[\u0021-\u007E]+\u002F)"#,
         message: "It must begin and end with / and contain only alphanumeric characters and/or / characters."
     ) { text in
-        text == "/" || text.utf8.count > 2 && text.hasPrefix("/") && text.hasSuffix("/") && text.utf8.allSatisfy { 0x21...0x7E ~= $0 }
+        text == "/"
+            || text.utf8.count > 2 && text.hasPrefix("/") && text.hasSuffix("/")
+                && text.utf8.allSatisfy { 0x21...0x7E ~= $0 }
     }
 
     static let pathPrefix = Self(
@@ -80,7 +85,8 @@ extension IAMText.Rule {
     /// In addition to matching the pattern, an alias must not look like an account number.
     static let accountAlias = Self(
         pattern: #"^[a-z0-9]([a-z0-9]|-(?!-)){1,61}[a-z0-9]$"#,
-        message: "It must be a minimum length of 3 characters and maximum length of 63 characters, contain only digits, lowercase letters, and "
+        message:
+            "It must be a minimum length of 3 characters and maximum length of 63 characters, contain only digits, lowercase letters, and "
             + "hyphens (-), but cannot begin or end with a hyphen."
     ) { text in
         let words = text.split(separator: "-", omittingEmptySubsequences: false)
@@ -102,7 +108,9 @@ extension IAMText.Rule {
         text.unicodeScalars.allSatisfy { 0x20...0xFF ~= $0.value || $0 == "\t" || $0 == "\n" || $0 == "\r" }
     }
     static let description = Self(pattern: #"[\u0009\u000A\u000D\u0020-\u007E\u00A1-\u00FF]*"#) { text in
-        text.unicodeScalars.allSatisfy { 0x20...0x7E ~= $0.value || 0xA1...0xFF ~= $0.value || $0 == "\t" || $0 == "\n" || $0 == "\r" }
+        text.unicodeScalars.allSatisfy {
+            0x20...0x7E ~= $0.value || 0xA1...0xFF ~= $0.value || $0 == "\t" || $0 == "\n" || $0 == "\r"
+        }
     }
 
     static let tagKey = Self(pattern: #"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
@@ -111,7 +119,8 @@ extension IAMText.Rule {
     @Sendable private static func isTagText(_ text: String) -> Bool {
         text.unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
-            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber, .letterNumber, .otherNumber,
+            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
+                .letterNumber, .otherNumber,
                 .spaceSeparator, .lineSeparator, .paragraphSeparator:
                 true
             default: "_.:/=+-@".unicodeScalars.contains(scalar)

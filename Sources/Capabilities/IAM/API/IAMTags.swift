@@ -9,7 +9,8 @@ struct IAMTagInput: InputStructure {
     let tag: IAMTag
 
     init(reading members: inout Members) {
-        tag = IAMTag(key: members.required("Key", IAMShapes.tagKey), value: members.required("Value", IAMShapes.tagValue))
+        tag = IAMTag(
+            key: members.required("Key", IAMShapes.tagKey), value: members.required("Value", IAMShapes.tagValue))
     }
 }
 
@@ -32,7 +33,9 @@ enum TagEntity<Subject: TaggedSubject>: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.tag(Subject.taggableResource(request.name), request.tags)
         return NoResult()
     }
@@ -54,7 +57,9 @@ enum UntagEntity<Subject: TaggedSubject>: IAMChange {
         func condition(_ key: ConditionKey) -> ContextValue? { key == .known(.tagKeys) ? .texts(keys) : nil }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.untag(Subject.taggableResource(request.name), request.keys)
         return NoResult()
     }
@@ -64,7 +69,11 @@ enum UntagEntity<Subject: TaggedSubject>: IAMChange {
 enum ListTags<Subject: TaggedSubject>: IAMRead {
     static var name: String { "List\(Subject.entityType)Tags" }
 
-    static func answer(_ request: SubjectPageRequest<Subject>, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<IAMTag> {
-        PageOutput("Tags", try iam.tags(of: Subject.taggableResource(request.name), try request.page.request())) { $1.tag($0) }
+    static func answer(_ request: SubjectPageRequest<Subject>, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> PageOutput<IAMTag>
+    {
+        PageOutput("Tags", try iam.tags(of: Subject.taggableResource(request.name), try request.page.request())) {
+            $1.tag($0)
+        }
     }
 }

@@ -34,14 +34,18 @@ struct IAMText: ScalarShape {
             problems.wrongType(TypeMismatch.scalar(value, as: "a String"))
             return nil
         }
-        for constraint in constraints(on: text) where !constraint.holds { problems.violation(constraint.text, value: .hidden, at: path) }
+        for constraint in constraints(on: text) where !constraint.holds {
+            problems.violation(constraint.text, value: .hidden, at: path)
+        }
         return text
     }
 
     func constraints(on text: String) -> [Constraint] {
         var result = length.map { Constraint.length($0, text.unicodeScalars.count) } ?? []
         if let rule, rule.message == nil {
-            result.append(Constraint(text: "Member must satisfy regular expression pattern: \(rule.pattern)", holds: rule.matches(text)))
+            result.append(
+                Constraint(
+                    text: "Member must satisfy regular expression pattern: \(rule.pattern)", holds: rule.matches(text)))
         }
         if isNeverNull { result.append(Constraint(text: "Member must not be null", holds: true)) }
         return result

@@ -30,7 +30,9 @@ enum PutInlinePolicy<Subject: PolicyHolderSubject>: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.putInlinePolicy(request.policyName, request.document, on: Subject.holder(request.name))
         return NoResult()
     }
@@ -85,7 +87,9 @@ enum ListInlinePolicies<Subject: PolicyHolderSubject>: IAMRead {
         }
     }
 
-    static func answer(_ request: SubjectPageRequest<Subject>, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: SubjectPageRequest<Subject>, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> Output
+    {
         Output(names: try iam.inlinePolicyNames(on: Subject.holder(request.name), try request.page.request()))
     }
 }

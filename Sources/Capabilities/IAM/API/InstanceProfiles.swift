@@ -24,7 +24,9 @@ enum CreateInstanceProfile: IAMChange {
         call.resource("instance-profile", request.name, path: request.path)
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let profile = try iam.createInstanceProfile(
             request.name, path: request.path, tags: request.tags, id: call.newID(.instanceProfile), at: call.second)
         return ElementOutput("InstanceProfile") {
@@ -62,10 +64,16 @@ enum DeleteInstanceProfile: IAMChange {
 enum ListInstanceProfiles: IAMRead {
     static let name = "ListInstanceProfiles"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource { call.resources("instance-profile", path: request.pathPrefix) }
+    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.resources("instance-profile", path: request.pathPrefix)
+    }
 
-    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<InstanceProfile> {
-        PageOutput("InstanceProfiles", iam.instanceProfiles(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) {
+    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<InstanceProfile>
+    {
+        PageOutput(
+            "InstanceProfiles", iam.instanceProfiles(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")
+        ) {
             $1.instanceProfile($0)
         }
     }
@@ -77,7 +85,9 @@ enum ListInstanceProfilesForRole: IAMRead {
     static func answer(
         _ request: SubjectPageRequest<RoleSubject>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<InstanceProfile> {
-        PageOutput("InstanceProfiles", try iam.instanceProfiles(ofRole: request.name, try request.page.request())) { $1.instanceProfile($0) }
+        PageOutput("InstanceProfiles", try iam.instanceProfiles(ofRole: request.name, try request.page.request())) {
+            $1.instanceProfile($0)
+        }
     }
 }
 
@@ -106,11 +116,17 @@ enum AddRoleToInstanceProfile: IAMChange {
 
         init(reading members: inout IAMMembers) { profile = ProfileRoleRequest(reading: &members) }
 
-        func additionalRights(_ call: Call) -> [RequiredPermission] { [RequiredPermission("iam:PassRole", on: call.resource("role", profile.roleName))] }
-        func condition(_ key: ConditionKey) -> ContextValue? { key == .passedToService ? .text("ec2.amazonaws.com") : nil }
+        func additionalRights(_ call: Call) -> [RequiredPermission] {
+            [RequiredPermission("iam:PassRole", on: call.resource("role", profile.roleName))]
+        }
+        func condition(_ key: ConditionKey) -> ContextValue? {
+            key == .passedToService ? .text("ec2.amazonaws.com") : nil
+        }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.addRole(request.profile.roleName, toInstanceProfile: request.name)
         return NoResult()
     }
@@ -119,7 +135,9 @@ enum AddRoleToInstanceProfile: IAMChange {
 enum RemoveRoleFromInstanceProfile: IAMChange {
     static let name = "RemoveRoleFromInstanceProfile"
 
-    static func apply(_ request: ProfileRoleRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: ProfileRoleRequest, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.removeRole(request.roleName, fromInstanceProfile: request.name)
         return NoResult()
     }

@@ -27,9 +27,12 @@ enum CreatePolicy: IAMChange {
         call.resource("policy", request.name, path: request.path, shown: "policy \(request.name)")
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let policy = try iam.createPolicy(
-            request.name, path: request.path, document: request.document, description: request.description, tags: request.tags,
+            request.name, path: request.path, document: request.document, description: request.description,
+            tags: request.tags,
             id: call.newID(.policy),
             at: call.second)
         return ElementOutput("Policy") {
@@ -42,7 +45,9 @@ enum CreatePolicy: IAMChange {
 enum GetPolicy: IAMRead {
     static let name = "GetPolicy"
 
-    static func answer(_ request: SubjectRequest<PolicySubject>, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func answer(_ request: SubjectRequest<PolicySubject>, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> ElementOutput
+    {
         let policy = try iam.policy(request.name)
         return ElementOutput("Policy") {
             $0.policy(policy)
@@ -55,7 +60,9 @@ enum GetPolicy: IAMRead {
 enum DeletePolicy: IAMChange {
     static let name = "DeletePolicy"
 
-    static func apply(_ request: SubjectRequest<PolicySubject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: SubjectRequest<PolicySubject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.deletePolicy(request.name)
         return NoResult()
     }
@@ -71,7 +78,10 @@ enum ListPolicies: IAMRead {
         let path: PathPageRequest
 
         init(reading members: inout IAMMembers) {
-            scope = members.optional("Scope", IAMShapes.oneOf(PolicyScope.allCases.map(\.rawValue))).flatMap { PolicyScope(rawValue: $0) } ?? .all
+            scope =
+                members.optional("Scope", IAMShapes.oneOf(PolicyScope.allCases.map(\.rawValue))).flatMap {
+                    PolicyScope(rawValue: $0)
+                } ?? .all
             onlyAttached = members.optional("OnlyAttached", QueryBoolean()) ?? false
             usage = members.policyUsage()
             path = PathPageRequest(reading: &members)
@@ -82,9 +92,12 @@ enum ListPolicies: IAMRead {
         .identity(arn: "*", shown: "policy path \(request.path.pathPrefix ?? "/")")
     }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<ManagedPolicy> {
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<ManagedPolicy>
+    {
         let page = iam.policies(
-            try request.path.page.request(), scope: request.scope, pathPrefix: request.path.pathPrefix ?? "/", onlyAttached: request.onlyAttached,
+            try request.path.page.request(), scope: request.scope, pathPrefix: request.path.pathPrefix ?? "/",
+            onlyAttached: request.onlyAttached,
             usage: request.usage)
         return PageOutput("Policies", page) { $1.policy($0) }
     }
@@ -102,7 +115,9 @@ enum ListEntitiesForPolicy: IAMRead {
         let path: PathPageRequest
 
         init(reading members: inout IAMMembers) {
-            kind = members.optional("EntityFilter", IAMShapes.oneOf(EntityKind.allCases.map(\.rawValue))).flatMap { EntityKind(rawValue: $0) }
+            kind = members.optional("EntityFilter", IAMShapes.oneOf(EntityKind.allCases.map(\.rawValue))).flatMap {
+                EntityKind(rawValue: $0)
+            }
             name = members.required("PolicyArn", IAMShapes.arn)
             usage = members.policyUsage()
             path = PathPageRequest(reading: &members)
@@ -123,16 +138,20 @@ enum ListEntitiesForPolicy: IAMRead {
         }
     }
 
-    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: Request, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output
+    {
         Output(
             users: try iam.entities(
-                ofPolicy: request.name, try request.path.page.request(), kind: request.kind, pathPrefix: request.path.pathPrefix ?? "/",
+                ofPolicy: request.name, try request.path.page.request(), kind: request.kind,
+                pathPrefix: request.path.pathPrefix ?? "/",
                 usage: request.usage))
     }
 }
 
 extension IAMMembers {
     fileprivate mutating func policyUsage() -> PolicyUsage? {
-        optional("PolicyUsageFilter", IAMShapes.oneOf(PolicyUsage.allCases.map(\.rawValue))).flatMap { PolicyUsage(rawValue: $0) }
+        optional("PolicyUsageFilter", IAMShapes.oneOf(PolicyUsage.allCases.map(\.rawValue))).flatMap {
+            PolicyUsage(rawValue: $0)
+        }
     }
 }

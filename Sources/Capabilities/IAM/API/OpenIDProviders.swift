@@ -38,21 +38,28 @@ enum CreateOpenIDConnectProvider: IAMChange {
         return OpenIDProviderSubject.resource(call.arn("oidc-provider/\(name)"), call)
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
         var url = request.url
         if !keepsWholeURL(call), let issuer = Issuer(url: url) {
             guard !issuer.hasPort else {
-                throw IdentityFailure(.validationError, "A provider's URL can have a port once the upgrade to release 0.9.0 is complete.")
+                throw IdentityFailure(
+                    .validationError, "A provider's URL can have a port once the upgrade to release 0.9.0 is complete.")
             }
             if issuer.hasTrailingSlash { url.removeLast() }
         }
         return Output(
             provider: try iam.createOpenIDProvider(
-                url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags, at: call.second))
+                url, clientIDs: request.clientIDs, thumbprints: request.thumbprints, tags: request.tags, at: call.second
+            ))
     }
 
-    /// Nodes older than release 0.9 refuse a port and drop a trailing slash, and all nodes must give a provider the same ARN.
-    private static func keepsWholeURL(_ call: Call) -> Bool { ((try? call.services.state.store.level()) ?? .v0_1) >= .v0_9 }
+    /// Nodes older than release 0.9 refuse a port and drop a trailing slash, and all nodes must give a provider the
+    /// same ARN.
+    private static func keepsWholeURL(_ call: Call) -> Bool {
+        ((try? call.services.state.store.level()) ?? .v0_1) >= .v0_9
+    }
 }
 
 enum GetOpenIDConnectProvider: IAMRead {
@@ -98,9 +105,13 @@ enum ListOpenIDConnectProviders: IAMRead {
         func write(to xml: inout XMLWriter) { xml.list("OpenIDConnectProviderList", arns) { $1.element("Arn", $0) } }
     }
 
-    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource { call.resources("oidc-provider", path: nil) }
+    static func subject(of request: EmptyIAMRequest, _ call: Call) -> Resource {
+        call.resources("oidc-provider", path: nil)
+    }
 
-    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: EmptyIAMRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
         Output(arns: iam.allOpenIDProviders.map(\.arn))
     }
 }
@@ -119,7 +130,9 @@ enum UpdateOpenIDConnectProviderThumbprint: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.setThumbprints(request.thumbprints, ofOpenIDProvider: request.name)
         return NoResult()
     }
@@ -141,7 +154,9 @@ struct ClientIDRequest: SubjectNaming {
 enum AddClientIDToOpenIDConnectProvider: IAMChange {
     static let name = "AddClientIDToOpenIDConnectProvider"
 
-    static func apply(_ request: ClientIDRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: ClientIDRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.addClientID(request.clientID, toOpenIDProvider: request.name)
         return NoResult()
     }
@@ -150,7 +165,9 @@ enum AddClientIDToOpenIDConnectProvider: IAMChange {
 enum RemoveClientIDFromOpenIDConnectProvider: IAMChange {
     static let name = "RemoveClientIDFromOpenIDConnectProvider"
 
-    static func apply(_ request: ClientIDRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: ClientIDRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.removeClientID(request.clientID, fromOpenIDProvider: request.name)
         return NoResult()
     }

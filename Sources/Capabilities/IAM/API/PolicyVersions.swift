@@ -20,8 +20,11 @@ enum CreatePolicyVersion: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
-        let version = try iam.createPolicyVersion(request.name, document: request.document, asDefault: request.isDefault, at: call.second)
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
+        let version = try iam.createPolicyVersion(
+            request.name, document: request.document, asDefault: request.isDefault, at: call.second)
         return ElementOutput("PolicyVersion") { $0.version(version, withDocument: false) }
     }
 }
@@ -41,7 +44,9 @@ struct PolicyVersionRequest: SubjectNaming {
 enum GetPolicyVersion: IAMRead {
     static let name = "GetPolicyVersion"
 
-    static func answer(_ request: PolicyVersionRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func answer(_ request: PolicyVersionRequest, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> ElementOutput
+    {
         let version = try iam.policyVersion(request.versionID, of: request.name)
         return ElementOutput("PolicyVersion") { $0.version(version, withDocument: true) }
     }
@@ -53,14 +58,18 @@ enum ListPolicyVersions: IAMRead {
     static func answer(
         _ request: SubjectPageRequest<PolicySubject>, from iam: AccountIdentities, _ call: Call
     ) throws(IdentityFailure) -> PageOutput<PolicyVersion> {
-        PageOutput("Versions", try iam.policyVersions(request.name, try request.page.request())) { $1.version($0, withDocument: false) }
+        PageOutput("Versions", try iam.policyVersions(request.name, try request.page.request())) {
+            $1.version($0, withDocument: false)
+        }
     }
 }
 
 enum SetDefaultPolicyVersion: IAMChange {
     static let name = "SetDefaultPolicyVersion"
 
-    static func apply(_ request: PolicyVersionRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: PolicyVersionRequest, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.setDefaultPolicyVersion(request.versionID, of: request.name)
         return NoResult()
     }
@@ -69,7 +78,9 @@ enum SetDefaultPolicyVersion: IAMChange {
 enum DeletePolicyVersion: IAMChange {
     static let name = "DeletePolicyVersion"
 
-    static func apply(_ request: PolicyVersionRequest, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: PolicyVersionRequest, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.deletePolicyVersion(request.versionID, of: request.name)
         return NoResult()
     }

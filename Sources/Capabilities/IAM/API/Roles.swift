@@ -20,7 +20,9 @@ enum CreateRole: IAMChange {
         init(reading members: inout IAMMembers) {
             trustPolicy = members.required("AssumeRolePolicyDocument", IAMShapes.document)
             description = members.optional("Description", IAMShapes.description)
-            maxSessionDuration = members.optional("MaxSessionDuration", IAMShapes.maxSessionDuration) ?? AccountIdentities.sessionDurationDefault
+            maxSessionDuration =
+                members.optional("MaxSessionDuration", IAMShapes.maxSessionDuration)
+                ?? AccountIdentities.sessionDurationDefault
             path = members.optional("Path", IAMShapes.path) ?? "/"
             boundary = members.optional("PermissionsBoundary", IAMShapes.arn)
             name = members.required("RoleName", IAMShapes.newRoleName)
@@ -32,10 +34,13 @@ enum CreateRole: IAMChange {
         call.resource("role", request.name, path: request.path)
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let role = try iam.createRole(
             request.name, path: request.path, trustPolicy: request.trustPolicy, description: request.description,
-            maxSessionDuration: request.maxSessionDuration, boundary: request.boundary, tags: request.tags, id: call.newID(.role), at: call.second)
+            maxSessionDuration: request.maxSessionDuration, boundary: request.boundary, tags: request.tags,
+            id: call.newID(.role), at: call.second)
         return ElementOutput("Role") {
             $0.role(role)
             $0.boundaryAndTags(role.permissionsBoundary, role.tags)
@@ -46,7 +51,9 @@ enum CreateRole: IAMChange {
 enum GetRole: IAMRead {
     static let name = "GetRole"
 
-    static func answer(_ request: SubjectRequest<RoleSubject>, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func answer(_ request: SubjectRequest<RoleSubject>, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> ElementOutput
+    {
         let role = try iam.role(request.name)
         return ElementOutput("Role") {
             $0.role(role)
@@ -61,9 +68,13 @@ enum GetRole: IAMRead {
 enum ListRoles: IAMRead {
     static let name = "ListRoles"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource { call.resources("role", path: request.pathPrefix) }
+    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.resources("role", path: request.pathPrefix)
+    }
 
-    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<Role> {
+    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<Role>
+    {
         PageOutput("Roles", iam.roles(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { role, xml in
             xml.role(role)
             xml.element("Description", role.description)
@@ -93,8 +104,11 @@ enum UpdateRole: IAMChange {
         func write(to xml: inout XMLWriter) {}
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
-        _ = try iam.updateRole(request.name, description: request.description, maxSessionDuration: request.maxSessionDuration)
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
+        _ = try iam.updateRole(
+            request.name, description: request.description, maxSessionDuration: request.maxSessionDuration)
         return Output()
     }
 }
@@ -113,7 +127,9 @@ enum UpdateRoleDescription: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let role = try iam.updateRole(request.name, description: request.description)
         return ElementOutput("Role") {
             $0.role(role)
@@ -137,7 +153,9 @@ enum UpdateAssumeRolePolicy: IAMChange {
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.updateTrustPolicy(request.document, ofRole: request.name)
         return NoResult()
     }
@@ -146,7 +164,9 @@ enum UpdateAssumeRolePolicy: IAMChange {
 enum DeleteRole: IAMChange {
     static let name = "DeleteRole"
 
-    static func apply(_ request: SubjectRequest<RoleSubject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: SubjectRequest<RoleSubject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.deleteRole(request.name)
         return NoResult()
     }

@@ -31,7 +31,9 @@ enum SimulatePrincipalPolicy: IAMOperation {
         return .identity(arn: arn, shown: arn)
     }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> { try input.request.simulation.answer(call) }
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> {
+        try input.request.simulation.answer(call)
+    }
 }
 
 /// SimulateCustomPolicy: simulates the given policy documents, independently of any principal.
@@ -52,7 +54,9 @@ enum SimulateCustomPolicy: IAMOperation {
 
     static func subject(of request: Request, _ call: Call) -> Resource { .wholeAccount }
 
-    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> { try input.request.simulation.answer(call) }
+    static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PrerenderedXML> {
+        try input.request.simulation.answer(call)
+    }
 }
 
 /// The request members that both simulation operations share.
@@ -66,14 +70,20 @@ struct SimulationMembers: Sendable {
         let documents = QueryList(StringListShape(element: IAMText(1...131_072)))
         var parsed = Simulation()
         parsed.principal = principal
-        parsed.documents = principal == nil ? members.required("PolicyInputList", documents) : members.optional("PolicyInputList", documents) ?? []
+        parsed.documents =
+            principal == nil
+            ? members.required("PolicyInputList", documents) : members.optional("PolicyInputList", documents) ?? []
         parsed.boundaries = members.optional("PermissionsBoundaryPolicyInputList", documents) ?? []
         parsed.actions = members.required("ActionNames", QueryList(StringListShape(element: IAMText(3...128))))
-        parsed.resources = members.optional("ResourceArns", QueryList(StringListShape(element: IAMText(1...2048)))) ?? []
+        parsed.resources =
+            members.optional("ResourceArns", QueryList(StringListShape(element: IAMText(1...2048)))) ?? []
         parsed.resourcePolicy = members.optional("ResourcePolicy", IAMText(1...131_072))
         parsed.resourceOwner = members.optional("ResourceOwner", IAMText(1...2048))
         parsed.caller = members.optional("CallerArn", IAMText(1...2048))
-        context = members.optional("ContextEntries", QueryList(StructureListShape(ContextEntry.self, count: 0...QueryForm.parametersMax))) ?? []
+        context =
+            members.optional(
+                "ContextEntries", QueryList(StructureListShape(ContextEntry.self, count: 0...QueryForm.parametersMax)))
+            ?? []
         self.simulation = parsed
         page = PageMembers(reading: &members)
     }
@@ -89,13 +99,17 @@ struct SimulationMembers: Sendable {
         }
     }
 
-    private func results(from iam: AccountIdentities, at now: Timestamp) throws(IdentityFailure) -> PageOutput<SimulationResult> {
+    private func results(from iam: AccountIdentities, at now: Timestamp) throws(IdentityFailure) -> PageOutput<
+        SimulationResult
+    > {
         var resolved = simulation
         for entry in context { resolved.context[entry.key.lowercased()] = entry.value }
         for key in ["aws:currenttime", "aws:epochtime"] where resolved.context[key] == nil {
             resolved.context[key] = .time(millisecondsSince1970: now.millisecondsSince1970)
         }
-        return PageOutput("EvaluationResults", try iam.simulate(resolved, try page.request())) { $1.simulationResult($0) }
+        return PageOutput("EvaluationResults", try iam.simulate(resolved, try page.request())) {
+            $1.simulationResult($0)
+        }
     }
 }
 
@@ -135,7 +149,9 @@ extension XMLWriter {
     private mutating func decisionDetails(_ sides: [SimulationResult.CrossAccountDecisions]) {
         element("EvalDecisionDetails") { xml in
             guard !sides.isEmpty else { return }
-            for (kind, decisions) in [("IAM Policy", sides.map(\.identity)), ("Resource Policy", sides.map(\.resource))] {
+            for (kind, decisions) in [
+                ("IAM Policy", sides.map(\.identity)), ("Resource Policy", sides.map(\.resource)),
+            ] {
                 xml.element("entry") {
                     $0.element("key", kind)
                     $0.element("value", SimulationResult.Decision(strictestOf: decisions).rawValue)
@@ -163,6 +179,8 @@ extension XMLWriter {
         list("MissingContextValues", Set(results.flatMap(\.missingKeys)).sorted())
         let answers = results.compactMap(\.isWithinBoundary)
         guard !answers.isEmpty else { return }
-        element("PermissionsBoundaryDecisionDetail") { $0.element("AllowedByPermissionsBoundary", answers.allSatisfy { $0 }) }
+        element("PermissionsBoundaryDecisionDetail") {
+            $0.element("AllowedByPermissionsBoundary", answers.allSatisfy { $0 })
+        }
     }
 }

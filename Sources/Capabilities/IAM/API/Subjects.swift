@@ -33,7 +33,9 @@ extension IAMSubject {
 
 enum UserSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
     static let entityType = "User"
-    static func resource(_ name: String, _ call: Call) -> Resource { call.resource("user", name, shown: "user \(name)") }
+    static func resource(_ name: String, _ call: Call) -> Resource {
+        call.resource("user", name, shown: "user \(name)")
+    }
     static func holder(_ name: String) -> PolicyHolder { .user(name) }
     static func taggableResource(_ name: String) -> TaggableResource { .user(name) }
     static func setBoundary(_ arn: String?, of name: String, in iam: inout AccountIdentities) throws(IdentityFailure) {
@@ -43,13 +45,17 @@ enum UserSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
 
 enum GroupSubject: PolicyHolderSubject {
     static let entityType = "Group"
-    static func resource(_ name: String, _ call: Call) -> Resource { call.resource("group", name, shown: "group \(name)") }
+    static func resource(_ name: String, _ call: Call) -> Resource {
+        call.resource("group", name, shown: "group \(name)")
+    }
     static func holder(_ name: String) -> PolicyHolder { .group(name) }
 }
 
 enum RoleSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
     static let entityType = "Role"
-    static func resource(_ name: String, _ call: Call) -> Resource { call.resource("role", name, shown: "role \(name)") }
+    static func resource(_ name: String, _ call: Call) -> Resource {
+        call.resource("role", name, shown: "role \(name)")
+    }
     static func holder(_ name: String) -> PolicyHolder { .role(name) }
     static func taggableResource(_ name: String) -> TaggableResource { .role(name) }
     static func setBoundary(_ arn: String?, of name: String, in iam: inout AccountIdentities) throws(IdentityFailure) {
@@ -60,7 +66,9 @@ enum RoleSubject: PolicyHolderSubject, BoundedSubject, TaggedSubject {
 enum InstanceProfileSubject: TaggedSubject {
     static let entityType = "InstanceProfile"
     static var shape: IAMText { IAMShapes.instanceProfileName }
-    static func resource(_ name: String, _ call: Call) -> Resource { call.resource("instance-profile", name, shown: "instance profile \(name)") }
+    static func resource(_ name: String, _ call: Call) -> Resource {
+        call.resource("instance-profile", name, shown: "instance profile \(name)")
+    }
     static func taggableResource(_ name: String) -> TaggableResource { .instanceProfile(name) }
 }
 

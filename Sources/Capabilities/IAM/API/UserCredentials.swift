@@ -25,7 +25,8 @@ enum NoSigningCertificates: UnsupportedCredentials {
     static let listName = "Certificates"
 }
 
-/// ListSSHPublicKeys, ListMFADevices, ListServiceSpecificCredentials, ListSigningCertificates: empty for every user that exists.
+/// ListSSHPublicKeys, ListMFADevices, ListServiceSpecificCredentials, ListSigningCertificates: empty for every user
+/// that exists.
 enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
     static var name: String { "List\(Credentials.typeName)" }
 
@@ -36,7 +37,9 @@ enum ListCredentials<Credentials: UnsupportedCredentials>: IAMRead {
         }
     }
 
-    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> Output
+    {
         _ = try iam.user(try call.user(request.userName))
         return Output()
     }
@@ -55,7 +58,9 @@ enum ListVirtualMFADevices: IAMRead {
 
     static func subject(of request: PageMembers, _ call: Call) -> Resource { .wholeAccount }
 
-    static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> Output {
+    static func answer(_ request: PageMembers, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> Output
+    {
         _ = try request.request()
         return Output()
     }
@@ -66,7 +71,9 @@ enum ListVirtualMFADevices: IAMRead {
 enum GetLoginProfile: IAMRead {
     static let name = "GetLoginProfile"
 
-    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         throw .noLoginProfile(try iam.user(try call.user(request.userName)))
     }
 }
@@ -74,7 +81,9 @@ enum GetLoginProfile: IAMRead {
 enum DeleteLoginProfile: IAMRead {
     static let name = "DeleteLoginProfile"
 
-    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         throw .noLoginProfile(try iam.user(try call.user(request.userName)))
     }
 }

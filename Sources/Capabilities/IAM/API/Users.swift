@@ -25,9 +25,12 @@ enum CreateUser: IAMChange {
         call.resource("user", request.name, path: request.path)
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> ElementOutput
+    {
         let user = try iam.createUser(
-            request.name, path: request.path, boundary: request.boundary, tags: request.tags, id: call.newID(.user), at: call.second)
+            request.name, path: request.path, boundary: request.boundary, tags: request.tags, id: call.newID(.user),
+            at: call.second)
         return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
 }
@@ -35,7 +38,9 @@ enum CreateUser: IAMChange {
 enum GetUser: IAMRead {
     static let name = "GetUser"
 
-    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> ElementOutput {
+    static func answer(_ request: OptionalUserRequest, from iam: AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> ElementOutput
+    {
         let user = try iam.user(try call.user(request.userName))
         return ElementOutput("User") { $0.user(user, includesDetails: true) }
     }
@@ -58,11 +63,16 @@ enum UpdateUser: IAMChange {
 
         /// AWS requires the permission on both the old and the new ARN.
         func additionalRights(_ call: Call) -> [RequiredPermission] {
-            [RequiredPermission("iam:UpdateUser", on: .renamed(arn: call.arn("user/\(name)"), name: newName, path: newPath))]
+            [
+                RequiredPermission(
+                    "iam:UpdateUser", on: .renamed(arn: call.arn("user/\(name)"), name: newName, path: newPath))
+            ]
         }
     }
 
-    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: Request, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> NoResult
+    {
         try iam.updateUser(request.name, newName: request.newName, newPath: request.newPath)
         return NoResult()
     }
@@ -71,7 +81,9 @@ enum UpdateUser: IAMChange {
 enum DeleteUser: IAMChange {
     static let name = "DeleteUser"
 
-    static func apply(_ request: SubjectRequest<UserSubject>, to iam: inout AccountIdentities, _ call: Call) throws(IdentityFailure) -> NoResult {
+    static func apply(_ request: SubjectRequest<UserSubject>, to iam: inout AccountIdentities, _ call: Call)
+        throws(IdentityFailure) -> NoResult
+    {
         try iam.deleteUser(request.name)
         return NoResult()
     }
@@ -80,9 +92,15 @@ enum DeleteUser: IAMChange {
 enum ListUsers: IAMRead {
     static let name = "ListUsers"
 
-    static func subject(of request: PathPageRequest, _ call: Call) -> Resource { call.resources("user", path: request.pathPrefix) }
+    static func subject(of request: PathPageRequest, _ call: Call) -> Resource {
+        call.resources("user", path: request.pathPrefix)
+    }
 
-    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure) -> PageOutput<User> {
-        PageOutput("Users", iam.users(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) { $1.user($0, includesDetails: false) }
+    static func answer(_ request: PathPageRequest, from iam: AccountIdentities, _ call: Call) throws(IdentityFailure)
+        -> PageOutput<User>
+    {
+        PageOutput("Users", iam.users(try request.page.request(), pathPrefix: request.pathPrefix ?? "/")) {
+            $1.user($0, includesDetails: false)
+        }
     }
 }

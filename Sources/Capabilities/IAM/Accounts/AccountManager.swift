@@ -19,10 +19,12 @@ package struct AccountManager: Sendable {
         return try services.state.store.accounts().map { id in
             let identities = try services.identities.account(id)?.identities
             let rootKeys = (keys[id] ?? []).sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }.map {
-                AccountOverview.RootKey(id: $0.id, isActive: $0.isActive, createdAt: $0.createdAt.millisecondsSince1970 / 1_000)
+                AccountOverview.RootKey(
+                    id: $0.id, isActive: $0.isActive, createdAt: $0.createdAt.millisecondsSince1970 / 1_000)
             }
             return AccountOverview(
-                account: id.description, alias: identities?.alias, state: identities?.isDisabled == true ? .disabled : .open, rootKeys: rootKeys)
+                account: id.description, alias: identities?.alias,
+                state: identities?.isDisabled == true ? .disabled : .open, rootKeys: rootKeys)
         }
     }
 
@@ -35,15 +37,20 @@ package struct AccountManager: Sendable {
         if let alias { try await check(alias) }
         let outcome = try await services.handle.propose(.createAccount, in: account)
         guard outcome != .failed(.accountAlreadyExists) else {
-            throw OperatorError("there is an account \(account) already; 'conclave account root-key \(account)' makes another key for it")
+            throw OperatorError(
+                "there is an account \(account) already; 'conclave account root-key \(account)' makes another key for it"
+            )
         }
         try expectDone(outcome, account)
         do {
-            if let alias { try await change(account) { identities throws(IdentityFailure) in try identities.createAlias(alias) } }
+            if let alias {
+                try await change(account) { identities throws(IdentityFailure) in try identities.createAlias(alias) }
+            }
             return try await createRootKey(of: number)
         } catch {
             throw OperatorError(
-                "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave account root-key \(account)' makes its key")
+                "the account \(account) was created, but its setup is incomplete (\(error)); 'conclave account root-key \(account)' makes its key"
+            )
         }
     }
 
@@ -54,7 +61,9 @@ package struct AccountManager: Sendable {
 
     private func check(_ alias: String) async throws {
         guard IAMText.Rule.accountAlias.matches(alias) else {
-            throw OperatorError("'\(alias)' is not a name for an account: give 3 to 63 lower-case letters, digits and single hyphens inside")
+            throw OperatorError(
+                "'\(alias)' is not a name for an account: give 3 to 63 lower-case letters, digits and single hyphens inside"
+            )
         }
         if let other = try await list().first(where: { $0.alias == alias }) {
             throw OperatorError("the account \(other.account) is called '\(alias)' already; choose another name")
@@ -93,7 +102,8 @@ package struct AccountManager: Sendable {
         try await services.handle.catchUpUnlessStalled()
         guard try services.identities.account(account) != nil else { throw OperatorError.noAccount(account) }
         guard let key = try services.state.store.accessKey(id), key.account == account else {
-            throw OperatorError("'\(id)' is not a root key of the account \(account); 'conclave account list' lists the root keys")
+            throw OperatorError(
+                "'\(id)' is not a root key of the account \(account); 'conclave account list' lists the root keys")
         }
         try await put(PutAccessKey(id: id, wrappedSecret: key.wrappedSecret, isActive: false), of: account)
     }

@@ -15,7 +15,9 @@ struct OpenRoles: RowGroup {
 
     static var table: TableDescription { .identities }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
         guard let (account, role) = try role(inRow: key, of: store, txn) else { return [:] }
         return [Self(account: account, isPublic: role.exposure.isPublic): Timestamp(millisecondsSince1970: 0)]
     }
@@ -25,18 +27,27 @@ struct OpenRoles: RowGroup {
         try store.withIndex(Self.self) { index, txn in
             var findings: [Finding] = []
             for entries in index.entries.values {
-                let listed = try entries.prefix(Finding.listedMax).compactMap { try role(inRow: $0.key, of: store, txn) }.map { account, role in
+                let listed = try entries.prefix(Finding.listedMax).compactMap {
+                    try role(inRow: $0.key, of: store, txn)
+                }.map { account, role in
                     finding(of: role, in: account, partition: store.scope.partition)
                 }
                 findings += listed
-                if let last = listed.last, entries.count > listed.count { findings.append(last.overflow(entries.count - listed.count)) }
+                if let last = listed.last, entries.count > listed.count {
+                    findings.append(last.overflow(entries.count - listed.count))
+                }
             }
             return findings
         }
     }
 
-    private static func role(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> (AccountID, ExposedRole)? {
-        guard let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({ AccountID(rawValue: $0) })
+    private static func role(inRow key: [UInt8], of store: StateStore, _ txn: borrowing ReadTransaction) throws -> (
+        AccountID, ExposedRole
+    )? {
+        guard
+            let account = StateKeys.number(decoding: key.span.bytes.extracting(first: accountByteCount)).flatMap({
+                AccountID(rawValue: $0)
+            })
         else { throw StoreError.corrupted(table: table.name) }
         guard ExposedRole.isRole(Array(key.dropFirst(accountByteCount))),
             let content = try store.open(store.tables.identities, key: key.span.bytes, in: txn)
@@ -47,14 +58,21 @@ struct OpenRoles: RowGroup {
     private static func finding(of role: ExposedRole, in account: AccountID, partition: String) -> Finding {
         let text =
             switch role.exposure {
-            case .allIssuers: "Anybody with a token of any identity provider can assume the role. Name the principals in its trust policy."
-            case .publicIssuer(let issuer): "Anybody can get a token from \(issuer) and assume the role. Add a condition on \(issuer):sub."
-            case .allAccounts: "Every account of the cluster can assume the role. Name the principals in its trust policy."
-            case .allSubjects(let issuer): "Every user and program of \(issuer) can assume the role. Add a condition on \(issuer):sub."
+            case .allIssuers:
+                "Anybody with a token of any identity provider can assume the role. Name the principals in its trust policy."
+            case .publicIssuer(let issuer):
+                "Anybody can get a token from \(issuer) and assume the role. Add a condition on \(issuer):sub."
+            case .allAccounts:
+                "Every account of the cluster can assume the role. Name the principals in its trust policy."
+            case .allSubjects(let issuer):
+                "Every user and program of \(issuer) can assume the role. Add a condition on \(issuer):sub."
             }
         return Finding(
             role.exposure.isPublic ? "role-public" : "role-open", role.exposure.isPublic ? .critical : .warning,
-            subject: "arn:\(partition):iam::\(account):role\(role.path)\(role.name)", owner: .account(account), text: text,
-            advice: AWSCommand.text(in: account, ["iam", "update-assume-role-policy", "--role-name", role.name, "--policy-document", "file://FILE"]))
+            subject: "arn:\(partition):iam::\(account):role\(role.path)\(role.name)", owner: .account(account),
+            text: text,
+            advice: AWSCommand.text(
+                in: account,
+                ["iam", "update-assume-role-policy", "--role-name", role.name, "--policy-document", "file://FILE"]))
     }
 }

@@ -48,14 +48,18 @@ extension AccountManager {
         let id = try Self.account(ofProvider: arn)
         guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
         do throws(IdentityFailure) { return try account.identities.openIDProvider(arn) } catch {
-            throw OperatorError("there is no \(arn); 'aws iam list-open-id-connect-providers' shows those that there are")
+            throw OperatorError(
+                "there is no \(arn); 'aws iam list-open-id-connect-providers' shows those that there are")
         }
     }
 
     private static func account(ofProvider arn: String) throws(OperatorError) -> AccountID {
         let fields = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[5].hasPrefix("oidc-provider/"), let account = AccountID(String(fields[4])) else {
-            throw OperatorError("'\(arn)' is not the ARN of a provider, like arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org")
+        guard fields.count == 6, fields[5].hasPrefix("oidc-provider/"), let account = AccountID(String(fields[4]))
+        else {
+            throw OperatorError(
+                "'\(arn)' is not the ARN of a provider, like arn:aws:iam::123456789012:oidc-provider/kubernetes.example.org"
+            )
         }
         return account
     }

@@ -35,7 +35,9 @@ package struct QueriedCaller: RequestOrigin {
         let invalidPrincipal = OperatorError(
             "'\(arn)' is not a principal: give the ARN of a user, a role, a session in a role or the root of an account, such as "
                 + "arn:\(scope.partition):iam::123456789012:user/NAME, or the name of a person who is signed in")
-        guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty, let id = AccountID(fields[4]) else {
+        guard fields.count == 6, fields[0] == "arn", fields[1] == scope.partition, fields[3].isEmpty,
+            let id = AccountID(fields[4])
+        else {
             throw invalidPrincipal
         }
         guard let account = try services.identities.account(id) else { throw OperatorError.noAccount(id) }
@@ -62,7 +64,9 @@ package struct QueriedCaller: RequestOrigin {
             identityID = role.id
             displayName = "the role \(role.name)"
         case ("sts", "assumed-role", 3):
-            let role = try Self.find("role", path[1], nil, in: id) { name throws(IdentityFailure) in try account.identities.role(name).identity }
+            let role = try Self.find("role", path[1], nil, in: id) { name throws(IdentityFailure) in
+                try account.identities.role(name).identity
+            }
             kind = Self.session(path[2], in: role, at: now)
             identityID = role.id
             displayName = "the role \(role.name)"
@@ -86,7 +90,9 @@ package struct QueriedCaller: RequestOrigin {
     }
 
     /// Returns a copy of this role session that belongs to the given signed-in person.
-    package func signedIn(as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String) -> QueriedCaller {
+    package func signedIn(
+        as person: SignedInPerson, _ signIn: Session.SignIn, _ identity: Session.WebIdentity, partition: String
+    ) -> QueriedCaller {
         guard var session = principal.session else { return self }
         session.signIn = signIn
         session.sourceIdentity = signIn.person
@@ -111,13 +117,15 @@ package struct QueriedCaller: RequestOrigin {
                 case .root: ["arn:\(partition):iam::\(id):root", user(name), role(name)?.arn]
                 case .user(let name): [user(name)]
                 case .role(let name): [role(name)?.arn]
-                case .session(let name, let session): [role(name).map { "arn:\(partition):sts::\(id):assumed-role/\($0.name)/\(session)" }]
+                case .session(let name, let session):
+                    [role(name).map { "arn:\(partition):sts::\(id):assumed-role/\($0.name)/\(session)" }]
                 case .any(let name): [user(name), role(name)?.arn]
                 }
             arns += found.compactMap { $0 }
         }
         guard arns.count <= 1 else {
-            throw OperatorError("\(arns.count) callers have the name '\(name)': give an ARN, such as \(arns[0]) or \(arns[1])")
+            throw OperatorError(
+                "\(arns.count) callers have the name '\(name)': give an ARN, such as \(arns[0]) or \(arns[1])")
         }
         return arns.first
     }
@@ -130,13 +138,17 @@ package struct QueriedCaller: RequestOrigin {
 
     /// - Parameter arn: The ARN that the identity must have, including its path; nil if it was named without a path.
     private static func find(
-        _ kind: String, _ name: String, _ arn: String?, in account: AccountID, _ lookup: (String) throws(IdentityFailure) -> Identity
+        _ kind: String, _ name: String, _ arn: String?, in account: AccountID,
+        _ lookup: (String) throws(IdentityFailure) -> Identity
     ) throws(OperatorError) -> Identity {
         let identity: Identity
         do throws(IdentityFailure) { identity = try lookup(name) } catch {
-            throw OperatorError("the account \(account) has no \(kind) '\(name)'; 'aws iam list-\(kind)s' shows those that there are")
+            throw OperatorError(
+                "the account \(account) has no \(kind) '\(name)'; 'aws iam list-\(kind)s' shows those that there are")
         }
-        if let arn, arn != identity.arn { throw OperatorError("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)") }
+        if let arn, arn != identity.arn {
+            throw OperatorError("there is no \(arn); the \(kind) \(identity.name) is \(identity.arn)")
+        }
         return identity
     }
 }

@@ -9,11 +9,15 @@ extension Salvage {
     func salvageIdentities() throws {
         let table = store.tables.identities
         let lost = lost(store.tables.identities)
-        if !lost.isEmpty, lost.keys.isEmpty { report("users, groups, roles and policies", "some of unknown names may be lost") }
+        if !lost.isEmpty, lost.keys.isEmpty {
+            report("users, groups, roles and policies", "some of unknown names may be lost")
+        }
         for account in try store.accounts() {
             let prefix = StateKeys.account(account).array
             for key in lost.keys.filter({ $0.starts(with: prefix) }).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-                guard let name = AccountIdentities.describe(rowKey: Array(key.dropFirst(prefix.count))) else { continue }
+                guard let name = AccountIdentities.describe(rowKey: Array(key.dropFirst(prefix.count))) else {
+                    continue
+                }
                 report("\(name) of account \(account)", "is lost")
             }
             guard let rows = try store.identities(of: account, after: 0) else { continue }
@@ -23,9 +27,13 @@ extension Salvage {
                 let remedy = "check its rights, then delete its inline policy \(AccountIdentities.lockPolicyName)"
                 report(arn, "has lost a policy, a group or its boundary, and is disabled; \(remedy)")
             }
-            if !rows.keys.contains(AccountIdentities.settingsRowKey), lost.mayInclude(prefix + AccountIdentities.settingsRowKey) {
+            if !rows.keys.contains(AccountIdentities.settingsRowKey),
+                lost.mayInclude(prefix + AccountIdentities.settingsRowKey)
+            {
                 identities.setDisabled(true)
-                report("account \(account)", "may have been closed, and is closed now; to open it: conclave account enable \(account)")
+                report(
+                    "account \(account)",
+                    "may have been closed, and is closed now; to open it: conclave account enable \(account)")
             }
             let changes = identities.takeChanges()
             try store.environment.write { txn in

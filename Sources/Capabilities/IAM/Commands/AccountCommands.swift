@@ -19,7 +19,10 @@ struct AccountCommands: AsyncParsableCommand {
         @Option(help: "An alias for the account: 3 to 63 lower-case letters, digits and hyphens.")
         var name: String?
 
-        func run() async throws { try NewAccessKeyOutput(try node.sendRequest(AccountRequest.create(number: id, alias: name))).show(node.format) }
+        func run() async throws {
+            try NewAccessKeyOutput(try node.sendRequest(AccountRequest.create(number: id, alias: name))).show(
+                node.format)
+        }
     }
 
     struct List: AsyncParsableCommand {
@@ -30,13 +33,18 @@ struct AccountCommands: AsyncParsableCommand {
 
         func run() async throws {
             let answer = try node.sendRequest(AccountRequest.list)
-            if node.format == .json { FileHandles.print(answer) } else { FileHandles.print(try AccountList(answer).text) }
+            if node.format == .json {
+                FileHandles.print(answer)
+            } else {
+                FileHandles.print(try AccountList(answer).text)
+            }
         }
     }
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "disable", abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
+            commandName: "disable",
+            abstract: "Disable an account: nobody can call with any of its keys. Its secrets stay.",
             discussion: "Example:\n  conclave account disable 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account, 12 digits.")
@@ -44,7 +52,9 @@ struct AccountCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(AccountRequest.setDisabled(true, account: id))
-            node.printSuccess("The account \(id) is disabled: its keys are refused on every node. 'conclave account enable \(id)' opens it again.")
+            node.printSuccess(
+                "The account \(id) is disabled: its keys are refused on every node. 'conclave account enable \(id)' opens it again."
+            )
         }
     }
 
@@ -64,7 +74,8 @@ struct AccountCommands: AsyncParsableCommand {
 
     struct RootKey: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "root-key", abstract: "Create another root key for an account, which is shown once; or deactivate one with --disable.",
+            commandName: "root-key",
+            abstract: "Create another root key for an account, which is shown once; or deactivate one with --disable.",
             discussion: """
                 The other root keys keep working. Deactivate a key that is lost: it cannot be activated again.
 
@@ -78,7 +89,10 @@ struct AccountCommands: AsyncParsableCommand {
         var oldKey: String?
 
         func run() async throws {
-            guard let oldKey else { return try NewAccessKeyOutput(try node.sendRequest(AccountRequest.createRootKey(account: id))).show(node.format) }
+            guard let oldKey else {
+                return try NewAccessKeyOutput(try node.sendRequest(AccountRequest.createRootKey(account: id))).show(
+                    node.format)
+            }
             _ = try node.sendRequest(AccountRequest.disableRootKey(oldKey, account: id))
             node.printSuccess("The root key \(oldKey) is deactivated.")
         }
@@ -98,7 +112,10 @@ struct AccountList: Codable, Sendable {
             ["ACCOUNT", "NAME", "STATE", "ROOT KEYS"],
             accounts.map { account in
                 let keys = account.rootKeys.map { $0.id + ($0.isActive ? "" : " (inactive)") }
-                return [account.account, account.alias ?? "-", account.state.rawValue, keys.isEmpty ? "none" : keys.joined(separator: ", ")]
+                return [
+                    account.account, account.alias ?? "-", account.state.rawValue,
+                    keys.isEmpty ? "none" : keys.joined(separator: ", "),
+                ]
             })
     }
 }

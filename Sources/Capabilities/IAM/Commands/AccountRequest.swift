@@ -19,9 +19,11 @@ enum AccountRequest: AdminRequest {
         switch self {
         case .list: nil
         case .create(let number, let alias): AuditFields(.write, "CreateAccount", ["account": number, "alias": alias])
-        case .setDisabled(let isDisabled, let account): AuditFields(.write, isDisabled ? "DisableAccount" : "EnableAccount", ["account": account])
+        case .setDisabled(let isDisabled, let account):
+            AuditFields(.write, isDisabled ? "DisableAccount" : "EnableAccount", ["account": account])
         case .createRootKey(let account): AuditFields(.write, "CreateRootKey", ["account": account])
-        case .disableRootKey(let id, let account): AuditFields(.write, "DisableRootKey", ["account": account, "accessKeyId": id])
+        case .disableRootKey(let id, let account):
+            AuditFields(.write, "DisableRootKey", ["account": account, "accessKeyId": id])
         }
     }
 }

@@ -15,8 +15,10 @@ struct AccountsHandler: Sendable {
         let accounts = AccountManager(try node.services())
         switch request {
         case .list: return AdminHandler.Answer(json: AccountList(accounts: try await accounts.list()))
-        case .create(let number, let alias): return await revealAfterPropagation(try await accounts.create(number, alias: alias))
-        case .createRootKey(let account): return await revealAfterPropagation(try await accounts.createRootKey(of: account))
+        case .create(let number, let alias):
+            return await revealAfterPropagation(try await accounts.create(number, alias: alias))
+        case .createRootKey(let account):
+            return await revealAfterPropagation(try await accounts.createRootKey(of: account))
         case .setDisabled(let isDisabled, let account): try await accounts.setDisabled(isDisabled, account)
         case .disableRootKey(let id, let account): try await accounts.disableRootKey(id, of: account)
         }

@@ -17,11 +17,14 @@ struct NewAccessKeyOutput {
         let isShown =
             switch format {
             case .json: json.withUnsafeBytes { FileHandles.write($0) } && FileHandles.write("\n")
-            case .text: json.withUnsafeBytes { Self.writeLines($0) } && FileHandles.write("\nThe secret access key is shown this once.\n")
+            case .text:
+                json.withUnsafeBytes { Self.writeLines($0) }
+                    && FileHandles.write("\nThe secret access key is shown this once.\n")
             }
         guard isShown else {
             throw CommandFailure(
-                description: "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
+                description:
+                    "the key is made, but cannot be shown (\(String(cString: strerror(errno)))); deactivate it and make another one with "
                     + "'conclave account root-key'")
         }
     }

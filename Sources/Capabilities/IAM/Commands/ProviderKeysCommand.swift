@@ -7,7 +7,8 @@ internal import Operator
 /// `conclave access provider-keys`: manages the keys that verify an OpenID Connect provider's tokens.
 package struct ProviderKeysCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "provider-keys", abstract: "Register the keys of an OpenID Connect provider, or show which it has.",
+        commandName: "provider-keys",
+        abstract: "Register the keys of an OpenID Connect provider, or show which it has.",
         discussion: """
             Programs assume a role with a token that the provider has signed. Nodes fetch its keys after 'conclave provider allow'. If they \
             cannot reach the provider, give them the key set (JWKS) that it publishes, and again when it has new keys. While a provider has \
@@ -19,7 +20,10 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
     @OptionGroup var node: RunningNode
     @Argument(help: "ARN of the provider, as 'aws iam create-open-id-connect-provider' prints it.")
     var provider: String
-    @Argument(help: "File with the key set, or '-' for standard input. It replaces the old key set. Without a file, nothing is changed.")
+    @Argument(
+        help:
+            "File with the key set, or '-' for standard input. It replaces the old key set. Without a file, nothing is changed."
+    )
     var file: String?
 
     @Flag(help: "Remove the registered keys, so that fetched keys count.")
@@ -33,15 +37,18 @@ package struct ProviderKeysCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let keySet = try file.map { try JSONWebKeySet.read($0).text }
-        let answer = try node.sendRequest(remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
+        let answer = try node.sendRequest(
+            remove ? ProviderRequest.removeProviderKeys(of: provider) : .providerKeys(of: provider, keySet: keySet))
         if node.format == .json { return FileHandles.print(answer) }
         let providerKeys = try JSONText.value(ProviderKeys.self, from: answer)
         if providerKeys.keysFetched == true {
-            return FileHandles.print("The provider has no registered keys. This region fetches its keys: see 'conclave provider list'.\n")
+            return FileHandles.print(
+                "The provider has no registered keys. This region fetches its keys: see 'conclave provider list'.\n")
         }
         FileHandles.print(
             providerKeys.keys.isEmpty
                 ? "The provider has no keys, so none of its tokens are accepted.\n"
-                : "The provider's tokens are accepted if one of these keys has signed them:\n" + providerKeys.keys.map { "  \($0)\n" }.joined())
+                : "The provider's tokens are accepted if one of these keys has signed them:\n"
+                    + providerKeys.keys.map { "  \($0)\n" }.joined())
     }
 }

@@ -36,7 +36,8 @@ package struct AssumableRole {
 
     /// - Returns: Nil if the role does not exist or its account is disabled.
     package init?(_ arn: String, in identities: AccountIdentities) {
-        guard !identities.isDisabled, let name = arn.split(separator: "/").last, let (role, trust) = identities.roleAndTrustPolicy(ofRole: String(name)),
+        guard !identities.isDisabled, let name = arn.split(separator: "/").last,
+            let (role, trust) = identities.roleAndTrustPolicy(ofRole: String(name)),
             role.identity.arn == arn
         else { return nil }
         self.role = role
@@ -52,7 +53,8 @@ package struct AssumableRole {
     package func trusts(_ service: String, for source: String, during origin: some RequestOrigin) -> Bool {
         trustPolicy.allowsService(service, "sts:AssumeRole", on: role.identity.arn, for: source) { key in
             switch key {
-            case .known(.currentTime), .known(.epochTime): .time(millisecondsSince1970: origin.now.millisecondsSince1970)
+            case .known(.currentTime), .known(.epochTime):
+                .time(millisecondsSince1970: origin.now.millisecondsSince1970)
             case .known(.requestedRegion): .text(origin.region)
             case .known(.secureTransport): .flag(true)
             case .known(.resourceAccount): ResourceName(arn: role.identity.arn).map { .text($0.account) }
@@ -63,26 +65,36 @@ package struct AssumableRole {
     }
 
     /// - Parameter name: The tag key, in lower case.
-    private func tag(_ name: String) -> ContextValue? { role.tags.first { $0.key.lowercased() == name }.map { .text($0.value) } }
+    private func tag(_ name: String) -> ContextValue? {
+        role.tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
+    }
 
     /// Authorizes the request against the trust policy, and returns it with the tags and source identity inherited from
     /// the caller's session.
     ///
     /// - Throws: AccessDenied.
-    func authorize(_ request: SessionRequest, of requester: RoleRequester, _ call: Call) throws(APIError) -> SessionRequest {
+    func authorize(_ request: SessionRequest, of requester: RoleRequester, _ call: Call) throws(APIError)
+        -> SessionRequest
+    {
         let parent = call.principal.session
         var session = request
         session.sourceIdentity = parent?.sourceIdentity ?? request.sourceIdentity
         do throws(APIError) { try requireAllowed(requester.action, session, of: requester, call) } catch {
-            guard parent?.sourceIdentity != nil, expectsDifferentSourceIdentity(than: session, of: requester, call) else { throw error }
+            guard parent?.sourceIdentity != nil, expectsDifferentSourceIdentity(than: session, of: requester, call)
+            else { throw error }
             throw requester.denial(Self.setSourceIdentityAction)
         }
         let inheritedKeys = parent?.transitiveTagKeys ?? []
-        let inherited = (parent?.tags ?? []).filter { tag in inheritedKeys.contains { $0.lowercased() == tag.key.lowercased() } }
-        guard !inherited.contains(where: { tag in request.tags.contains { $0.key.lowercased() == tag.key.lowercased() } }) else {
+        let inherited = (parent?.tags ?? []).filter { tag in
+            inheritedKeys.contains { $0.lowercased() == tag.key.lowercased() }
+        }
+        guard
+            !inherited.contains(where: { tag in request.tags.contains { $0.key.lowercased() == tag.key.lowercased() } })
+        else {
             throw APIError(
                 .securityToken(.invalidParameterValue),
-                "One of the specified transitive tag keys can't be set because it conflicts with a transitive tag key from the calling session.")
+                "One of the specified transitive tag keys can't be set because it conflicts with a transitive tag key from the calling session."
+            )
         }
         session.tags = inherited + request.tags
         session.transitiveTagKeys = inheritedKeys + request.transitiveTagKeys
@@ -93,21 +105,28 @@ package struct AssumableRole {
             throw APIError(.validation, "The source identity is already set for this assume role session")
         }
         // For an inherited source identity, AWS's error names this action only if the trust policy mentions it.
-        let isActionNamed = parent?.sourceIdentity == nil || role.trustPolicy.lowercased().contains("sts:setsourceidentity")
+        let isActionNamed =
+            parent?.sourceIdentity == nil || role.trustPolicy.lowercased().contains("sts:setsourceidentity")
         // A signed-in person's name is inherited by every session, and needs a permission only if the trust policy
         // mentions the action.
         guard isActionNamed || parent?.signIn?.person != identity else { return session }
-        try requireAllowed(Self.setSourceIdentityAction, reportedAs: isActionNamed ? Self.setSourceIdentityAction : requester.action, session, of: requester, call)
+        try requireAllowed(
+            Self.setSourceIdentityAction, reportedAs: isActionNamed ? Self.setSourceIdentityAction : requester.action,
+            session, of: requester, call)
         return session
     }
 
     /// Whether the trust policy would let the requester set a source identity, but not this one. False for an untrusted
     /// requester, so nothing is revealed to it.
-    private func expectsDifferentSourceIdentity(than session: SessionRequest, of requester: RoleRequester, _ call: Call) -> Bool {
+    private func expectsDifferentSourceIdentity(than session: SessionRequest, of requester: RoleRequester, _ call: Call)
+        -> Bool
+    {
         guard let name = ResourceName(arn: role.identity.arn) else { return false }
         let facts = RequestFacts(call: call, rights: requester.rights, resource: nil) { condition($0, of: session) }
-        let request = AccessRequest(caller: requester.rights.caller, action: Action(Self.setSourceIdentityAction), resource: name)
-        let explanation = CallerPolicies.none.explain(request, resourcePolicy: trustPolicy, steps: StepBudget(), context: facts.value)
+        let request = AccessRequest(
+            caller: requester.rights.caller, action: Action(Self.setSourceIdentityAction), resource: name)
+        let explanation = CallerPolicies.none.explain(
+            request, resourcePolicy: trustPolicy, steps: StepBudget(), context: facts.value)
         func isSourceIdentity(_ key: String) -> Bool { key.lowercased().hasSuffix(":sourceidentity") }
         return explanation.statements.contains { statement in
             // Conditions after the first failed one were not evaluated, and one of them may be what excludes untrusted
@@ -123,9 +142,12 @@ package struct AssumableRole {
     }
 
     private func requireAllowed(
-        _ action: String, reportedAs reportedAction: String? = nil, _ session: SessionRequest, of requester: RoleRequester, _ call: Call
+        _ action: String, reportedAs reportedAction: String? = nil, _ session: SessionRequest,
+        of requester: RoleRequester, _ call: Call
     ) throws(APIError) {
-        let isAllowed = call.isAllowed(action, on: role.identity.arn, trust: trustPolicy, as: requester.rights) { condition($0, of: session) }
+        let isAllowed = call.isAllowed(action, on: role.identity.arn, trust: trustPolicy, as: requester.rights) {
+            condition($0, of: session)
+        }
         guard isAllowed else { throw requester.denial(reportedAction ?? action) }
     }
 
@@ -133,10 +155,13 @@ package struct AssumableRole {
     func duration(_ session: SessionRequest, _ call: Call) throws(APIError) -> Int {
         let seconds = session.seconds ?? AccountIdentities.sessionDurationDefault
         guard seconds <= role.maxSessionDuration else {
-            throw APIError(.validation, "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
+            throw APIError(
+                .validation, "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.")
         }
         guard call.principal.session == nil || seconds <= Self.chainedSecondsMax else {
-            throw APIError(.validation, "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.")
+            throw APIError(
+                .validation,
+                "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.")
         }
         return seconds
     }

@@ -47,7 +47,9 @@ enum AssumeRole: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         call.record(role: input.role)
         try input.session.validate()
-        guard !call.principal.isRoot else { throw APIError(.accessDenied, "Roles may not be assumed by root accounts.") }
+        guard !call.principal.isRoot else {
+            throw APIError(.accessDenied, "Roles may not be assumed by root accounts.")
+        }
         guard !input.hasMFA else { throw .invalidMFA }
         let denial = APIError.tokenDenied(call.principal.arn, "sts:AssumeRole", on: input.role)
         // Federated users may not assume any role, whatever their policies say.
@@ -56,7 +58,9 @@ enum AssumeRole: Operation {
         return try call.identities(of: account).map { identities throws(APIError) in
             // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
             guard let identities, let role = AssumableRole(input.role, in: identities) else { throw denial }
-            let requester = RoleRequester(action: "sts:AssumeRole", rights: try call.services.authorizer.rights(of: call)) {
+            let requester = RoleRequester(
+                action: "sts:AssumeRole", rights: try call.services.authorizer.rights(of: call)
+            ) {
                 .tokenDenied(call.principal.arn, $0, on: input.role)
             }
             let session = try role.authorize(input.session, of: requester, call)

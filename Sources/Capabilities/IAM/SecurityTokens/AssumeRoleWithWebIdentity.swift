@@ -53,7 +53,9 @@ enum AssumeRoleWithWebIdentity: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let account = try AssumableRole.account(of: input.role) ?? .nobody
-        let token = try mappingFailure { () throws(WebIdentityFailure) in try WebIdentityToken(input.token, now: call.second) }
+        let token = try mappingFailure { () throws(WebIdentityFailure) in
+            try WebIdentityToken(input.token, now: call.second)
+        }
         return try loadAccountAndKeys(of: token, in: account, call).map { identities, fetched throws(APIError) in
             let (identity, provider) = try verify(token, in: account, identities, fetched: fetched, call)
             call.record(identity, of: provider.arn, in: account)
@@ -68,7 +70,8 @@ enum AssumeRoleWithWebIdentity: Operation {
             request.tags = identity.tags
             request.transitiveTagKeys = identity.transitiveTagKeys
             request.sourceIdentity = identity.sourceIdentity
-            request.webIdentity = Session.WebIdentity(provider: provider.arn, subject: identity.subject, audience: identity.audience)
+            request.webIdentity = Session.WebIdentity(
+                provider: provider.arn, subject: identity.subject, audience: identity.audience)
             request.claims = identity.claims
             request.isRoleListed = identity.roles?.contains(input.role) ?? false
             try request.validate()
@@ -77,7 +80,9 @@ enum AssumeRoleWithWebIdentity: Operation {
                 APIError(.accessDenied, "Not authorized to perform \($0)")
             }
             // A missing role gives the same error as an untrusted caller, so that role names cannot be enumerated.
-            guard let identities, let role = AssumableRole(input.role, in: identities) else { throw requester.denial(requester.action) }
+            guard let identities, let role = AssumableRole(input.role, in: identities) else {
+                throw requester.denial(requester.action)
+            }
             let session = try role.authorize(request, of: requester, call)
             let seconds = try role.duration(session, call)
             try session.checkPolicies(in: identities, call)
@@ -105,7 +110,9 @@ enum AssumeRoleWithWebIdentity: Operation {
                 if let keys = try providers.storedKeys(for: token) { return .now((identities, .success(keys))) }
             } catch { return .now((identities, .failure(error))) }
             let fetch = call.eventLoop.makeFutureWithTask { () -> FetchedKeys in
-                do throws(ProviderFailure) { return .success(try await providers.keys(for: token)) } catch { return .failure(error) }
+                do throws(ProviderFailure) { return .success(try await providers.keys(for: token)) } catch {
+                    return .failure(error)
+                }
             }
             return try Reply.later(fetch).flatMap { keys throws(APIError) in
                 if case .failure(let failure) = keys, let error = APIError(transient: failure) { throw error }
@@ -118,28 +125,38 @@ enum AssumeRoleWithWebIdentity: Operation {
     /// Verifies the token against one of the account's providers. Until the signature is verified, errors do not reveal
     /// which providers exist.
     private static func verify(
-        _ token: WebIdentityToken, in account: AccountID, _ identities: AccountIdentities?, fetched: FetchedKeys?, _ call: Call
+        _ token: WebIdentityToken, in account: AccountID, _ identities: AccountIdentities?, fetched: FetchedKeys?,
+        _ call: Call
     ) throws(APIError) -> (WebIdentity, OpenIDProvider) {
         func refusal(_ cause: String) -> APIError {
             var refusal = APIError(WebIdentityFailure.invalid)
             refusal.hiddenCause = cause
             return refusal
         }
-        guard let identities, !identities.isDisabled, let provider = identities.openIDProvider(ofIssuer: token.issuer) else {
+        guard let identities, !identities.isDisabled, let provider = identities.openIDProvider(ofIssuer: token.issuer)
+        else {
             throw refusal("the account \(account) has no OpenID Connect provider for the issuer of the token")
         }
         let keySet: JSONWebKeySet
-        switch provider.keySet == nil ? fetched : provider.keySet.flatMap(call.services.identities.keySet).map(FetchedKeys.success) {
+        switch provider.keySet == nil
+            ? fetched : provider.keySet.flatMap(call.services.identities.keySet).map(FetchedKeys.success)
+        {
         case .success(let keys)?: keySet = keys
-        case .failure(let failure)?: throw refusal("\(provider.arn) has no keys of 'conclave access provider-keys', and a fetch fails: \(failure)")
+        case .failure(let failure)?:
+            throw refusal(
+                "\(provider.arn) has no keys of 'conclave access provider-keys', and a fetch fails: \(failure)")
         case nil: throw refusal("\(provider.arn) has no keys; register them with 'conclave access provider-keys'")
         }
         do throws(WebIdentityFailure) {
             return (try token.verify(by: keySet, audiences: provider.clientIDs), provider)
         } catch {
             switch error {
-            case .unknownKey where provider.keySet == nil: throw refusal("the issuer of \(provider.arn) publishes no key of that name")
-            case .unknownKey: throw refusal("\(provider.arn) has no key of that name; register its new ones with 'conclave access provider-keys'")
+            case .unknownKey where provider.keySet == nil:
+                throw refusal("the issuer of \(provider.arn) publishes no key of that name")
+            case .unknownKey:
+                throw refusal(
+                    "\(provider.arn) has no key of that name; register its new ones with 'conclave access provider-keys'"
+                )
             case .invalid: throw refusal("the signature matches no key of \(provider.arn), or a claim is malformed")
             default: throw APIError(error)
             }
@@ -148,12 +165,17 @@ enum AssumeRoleWithWebIdentity: Operation {
 
     /// Applies the limits on caller-supplied tags and source identity to those in the provider's token.
     private static func checkLimits(of identity: WebIdentity) throws(WebIdentityFailure) {
-        let areTagsValid = identity.tags.allSatisfy { SessionShapes.tagKey.isSatisfied(by: $0.key) && SessionShapes.tagValue.isSatisfied(by: $0.value) }
+        let areTagsValid = identity.tags.allSatisfy {
+            SessionShapes.tagKey.isSatisfied(by: $0.key) && SessionShapes.tagValue.isSatisfied(by: $0.value)
+        }
         guard areTagsValid, identity.tags.count <= SessionShapes.tagCountMax else { throw .malformedTags }
-        guard identity.sourceIdentity.map(SessionShapes.sourceIdentity.isSatisfied) ?? true else { throw .malformedSourceIdentity }
+        guard identity.sourceIdentity.map(SessionShapes.sourceIdentity.isSatisfied) ?? true else {
+            throw .malformedSourceIdentity
+        }
     }
 
-    private static func mappingFailure<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError) -> Value {
+    private static func mappingFailure<Value>(_ body: () throws(WebIdentityFailure) -> Value) throws(APIError) -> Value
+    {
         do { return try body() } catch { throw APIError(error) }
     }
 }
@@ -164,7 +186,8 @@ extension APIError {
     fileprivate init?(transient failure: ProviderFailure) {
         switch failure.kind {
         case .notAllowed: return nil
-        case .busy, .unavailable: self.init(.serviceUnavailable, "The key of the token cannot be fetched at the moment. Try again.")
+        case .busy, .unavailable:
+            self.init(.serviceUnavailable, "The key of the token cannot be fetched at the moment. Try again.")
         case .unreachable, .badAnswer:
             self.init(
                 .securityToken(.idpCommunicationError),

@@ -13,7 +13,8 @@ extension Call {
         return try current().flatMap { call throws(APIError) in
             if let account = try directory.current(id), directory.isCurrent(account) { return .now(account.identities) }
             // Some applied changes are not committed yet, so wait for the next commit of the state.
-            return try withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ throws(APIError) in
+            return try withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map {
+                _ throws(APIError) in
                 try directory.current(id)?.identities
             }
         }
@@ -22,13 +23,16 @@ extension Call {
     /// Whether the caller's own policies allow `action` on `arn`. Call this only after ``identities(of:)``.
     ///
     /// - Throws: UnrecognizedClientException if the caller no longer exists.
-    func isAllowed(_ action: String, on arn: String, _ condition: @escaping (ConditionKey) -> ContextValue?) throws(APIError) -> Bool {
+    func isAllowed(_ action: String, on arn: String, _ condition: @escaping (ConditionKey) -> ContextValue?)
+        throws(APIError) -> Bool
+    {
         isAllowed(action, on: arn, as: try services.authorizer.rights(of: self), condition)
     }
 
     /// - Parameter trust: A role's trust policy, which says who may assume the role.
     func isAllowed(
-        _ action: String, on arn: String, trust: Policy? = nil, as rights: CallerRights, _ condition: @escaping (ConditionKey) -> ContextValue?
+        _ action: String, on arn: String, trust: Policy? = nil, as rights: CallerRights,
+        _ condition: @escaping (ConditionKey) -> ContextValue?
     ) -> Bool {
         guard let resource = ResourceName(arn: arn) else { return false }
         let facts = RequestFacts(call: self, rights: rights, resource: nil, input: condition)

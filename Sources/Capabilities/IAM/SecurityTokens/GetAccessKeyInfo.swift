@@ -26,7 +26,9 @@ enum GetAccessKeyInfo: Operation {
         if let account = AccessKeyID.account(of: input.id) { return .now(Output(account: account)) }
         // A root key may have an operator-supplied ID, which does not encode the account.
         let stored: String?
-        do { stored = try call.services.state.store.accessKey(input.id)?.account.description } catch { throw .internalFailure }
+        do { stored = try call.services.state.store.accessKey(input.id)?.account.description } catch {
+            throw .internalFailure
+        }
         guard let stored else { throw APIError(.validation, "The access key \(input.id) belongs to no account.") }
         return .now(Output(account: stored))
     }

@@ -37,7 +37,8 @@ package enum GetConsoleSession: Operation {
             // Throws if the caller no longer exists.
             _ = try call.services.authorizer.rights(of: call)
             let session = Session(
-                caller.user.map { .user($0) } ?? .root, name: Session.consoleSessionName, issuedAt: call.second, expiresAt: call.second + durationSeconds)
+                caller.user.map { .user($0) } ?? .root, name: Session.consoleSessionName, issuedAt: call.second,
+                expiresAt: call.second + durationSeconds)
             return Output(session: try NewSession(session, in: call.principal.account, call))
         }
     }

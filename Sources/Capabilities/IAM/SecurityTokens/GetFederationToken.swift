@@ -15,7 +15,8 @@ package enum GetFederationToken: Operation {
 
         package init(reading members: inout Members) {
             session = SessionRequest(
-                name: members.required("Name", SessionShapes.federatedName), seconds: members.optional("DurationSeconds", LongTermCaller.durationShape),
+                name: members.required("Name", SessionShapes.federatedName),
+                seconds: members.optional("DurationSeconds", LongTermCaller.durationShape),
                 reading: &members)
         }
     }
@@ -40,15 +41,19 @@ package enum GetFederationToken: Operation {
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         try input.session.validate()
         let caller = try LongTermCaller(call)
-        let arn = "arn:\(call.services.scope.partition):sts::\(call.principal.account):federated-user/\(input.session.name)"
+        let arn =
+            "arn:\(call.services.scope.partition):sts::\(call.principal.account):federated-user/\(input.session.name)"
         return try call.identities(of: call.account).map { identities throws(APIError) in
             for action in ["sts:GetFederationToken"] + (input.session.tags.isEmpty ? [] : ["sts:TagSession"]) {
-                guard try call.isAllowed(action, on: arn, input.session.condition) else { throw .tokenDenied(call.principal.arn, action, on: arn) }
+                guard try call.isAllowed(action, on: arn, input.session.condition) else {
+                    throw .tokenDenied(call.principal.arn, action, on: arn)
+                }
             }
             guard let identities else { throw .unrecognizedClient }
             try input.session.checkPolicies(in: identities, call)
             let session = try input.session.issue(
-                .federatedUser(of: caller.user), for: caller.duration(input.session.seconds), in: identities.account, call)
+                .federatedUser(of: caller.user), for: caller.duration(input.session.seconds), in: identities.account,
+                call)
             return Output(session: session)
         }
     }

@@ -36,7 +36,8 @@ package enum GetSessionToken: Operation {
             _ = try call.services.authorizer.rights(of: call)
             let now = call.second
             let session = Session(
-                caller.user.map { .user($0) } ?? .root, issuedAt: now, expiresAt: now + Int64(caller.duration(input.seconds)))
+                caller.user.map { .user($0) } ?? .root, issuedAt: now,
+                expiresAt: now + Int64(caller.duration(input.seconds)))
             return Output(session: try NewSession(session, in: call.principal.account, call))
         }
     }
@@ -57,9 +58,12 @@ struct LongTermCaller {
         switch call.principal.kind {
         case .root: user = nil
         case .user(let user): self.user = user
-        case .session, .anonymous: throw APIError(.accessDenied, "Cannot call \(call.endpoint.operation.name) with session credentials")
+        case .session, .anonymous:
+            throw APIError(.accessDenied, "Cannot call \(call.endpoint.operation.name) with session credentials")
         }
     }
 
-    func duration(_ seconds: Int?) -> Int { min(seconds ?? Self.secondsDefault, user == nil ? Self.rootSecondsMax : .max) }
+    func duration(_ seconds: Int?) -> Int {
+        min(seconds ?? Self.secondsDefault, user == nil ? Self.rootSecondsMax : .max)
+    }
 }

@@ -10,7 +10,9 @@ enum SecurityTokenCode: String, Sendable {
 }
 
 extension APIError.Code {
-    static func securityToken(_ code: SecurityTokenCode) -> Self { .service(ServiceErrorCode(service: "sts", name: code.rawValue, status: 400)) }
+    static func securityToken(_ code: SecurityTokenCode) -> Self {
+        .service(ServiceErrorCode(service: "sts", name: code.rawValue, status: 400))
+    }
 }
 
 extension APIError {
@@ -29,7 +31,9 @@ extension APIError {
 extension Members {
     /// Reads the MFA members and returns whether the request has any.
     mutating func hasMFA() -> Bool {
-        let device = [optional("SerialNumber", SessionShapes.serialNumber), optional("TokenCode", SessionShapes.tokenCode)]
+        let device = [
+            optional("SerialNumber", SessionShapes.serialNumber), optional("TokenCode", SessionShapes.tokenCode),
+        ]
         return device.contains { $0 != nil }
     }
 }

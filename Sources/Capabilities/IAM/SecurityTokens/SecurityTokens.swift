@@ -7,7 +7,8 @@ extension Service {
     static let securityTokens = Service(
         name: "sts", format: .query(version: "2011-06-15", namespace: "https://sts.amazonaws.com/doc/2011-06-15/"),
         operations: [
-            GetCallerIdentity.self, AssumeRole.self, AssumeRoleWithWebIdentity.self, GetSessionToken.self, GetFederationToken.self,
+            GetCallerIdentity.self, AssumeRole.self, AssumeRoleWithWebIdentity.self, GetSessionToken.self,
+            GetFederationToken.self,
             GetAccessKeyInfo.self, GetConsoleSession.self,
         ], writes: .afterBarrier,
         recorded: RecordedParameters(

@@ -46,13 +46,18 @@ struct SessionRequest: Sendable {
         }
         let keys = Set(tags.map { $0.key.lowercased() })
         guard keys.count == tags.count else {
-            throw APIError(.securityToken(.invalidParameterValue), "Duplicate tag keys found. Please note that Tag keys are case insensitive.")
+            throw APIError(
+                .securityToken(.invalidParameterValue),
+                "Duplicate tag keys found. Please note that Tag keys are case insensitive.")
         }
         guard !keys.contains(where: { $0.hasPrefix("aws:") }) else {
-            throw APIError(.securityToken(.invalidParameterValue), "Tag keys beginning with aws: are reserved for system use.")
+            throw APIError(
+                .securityToken(.invalidParameterValue), "Tag keys beginning with aws: are reserved for system use.")
         }
         guard transitiveTagKeys.allSatisfy({ keys.contains($0.lowercased()) }) else {
-            throw APIError(.securityToken(.invalidParameterValue), "The specified transitive tag key must be included in the requested tags.")
+            throw APIError(
+                .securityToken(.invalidParameterValue),
+                "The specified transitive tag key must be included in the requested tags.")
         }
     }
 
@@ -93,12 +98,16 @@ struct SessionRequest: Sendable {
             throw APIError(.identity(.malformedPolicyDocument), "Policy \(arn) does not exist or is not attachable.")
         }
         for name in managedPolicies.compactMap(identities.recentAWSPolicy(ofARN:)) {
-            if let reason = call.unavailableReason(forRecentAWSPolicy: name) { throw APIError(.identity(.malformedPolicyDocument), reason) }
+            if let reason = call.unavailableReason(forRecentAWSPolicy: name) {
+                throw APIError(.identity(.malformedPolicyDocument), reason)
+            }
         }
     }
 
     /// Issues the credentials. Call this only after all checks have passed.
-    func issue(_ source: Session.Source, for seconds: Int, in account: String, _ call: Call) throws(APIError) -> NewSession {
+    func issue(_ source: Session.Source, for seconds: Int, in account: String, _ call: Call) throws(APIError)
+        -> NewSession
+    {
         let now = call.second
         var session = Session(source, name: name, issuedAt: now, expiresAt: now + Int64(seconds))
         session.policy = policy
@@ -119,7 +128,8 @@ package struct NewSession: Sendable {
 
     /// - Throws: PackedPolicyTooLarge.
     package init(_ session: Session, in account: String, _ call: Call) throws(APIError) {
-        let id = AccessKeyID.make(prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let id = AccessKeyID.make(
+            prefix: .temporary, account: account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
         var session = session
         session.key = try call.originKeyForNewSessions
         session.runnerClaim = session.runnerClaim ?? call.principal.session?.runnerClaim
@@ -157,7 +167,9 @@ package struct NewSession: Sendable {
     /// Writes `PackedPolicySize`: the token's size as a percentage of the maximum.
     func writeSize(to xml: inout XMLWriter) {
         xml.element(
-            "PackedPolicySize", (100 * credentials.sessionToken.utf8.count + SessionTokens.characterCountMax - 1) / SessionTokens.characterCountMax)
+            "PackedPolicySize",
+            (100 * credentials.sessionToken.utf8.count + SessionTokens.characterCountMax - 1)
+                / SessionTokens.characterCountMax)
     }
 }
 
@@ -167,7 +179,9 @@ extension Call {
     fileprivate var originKeyForNewSessions: Session.LongTermKey? {
         get throws(APIError) {
             // Nodes older than release 0.5 cannot decode this field.
-            do { return try services.state.store.level() >= .v0_5 ? principal.longTermKey : nil } catch { throw .internalFailure }
+            do { return try services.state.store.level() >= .v0_5 ? principal.longTermKey : nil } catch {
+                throw .internalFailure
+            }
         }
     }
 }

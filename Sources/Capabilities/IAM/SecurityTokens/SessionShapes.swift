@@ -30,9 +30,12 @@ enum SessionShapes {
 extension ShapePattern {
     private static let nameCharacters = CharacterSet128.alphanumerics + "_+=,.@-"
 
-    fileprivate static let sessionName = ShapePattern(#"[\w+=,.@-]*"#, of: CharacterSet128(nameCharacters), allowsEmpty: true)
-    fileprivate static let externalID = ShapePattern(#"[\w+=,.@:\/-]*"#, of: CharacterSet128(nameCharacters + ":/"), allowsEmpty: true)
-    fileprivate static let accessKeyID = ShapePattern(#"[\w]*"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_"), allowsEmpty: true)
+    fileprivate static let sessionName = ShapePattern(
+        #"[\w+=,.@-]*"#, of: CharacterSet128(nameCharacters), allowsEmpty: true)
+    fileprivate static let externalID = ShapePattern(
+        #"[\w+=,.@:\/-]*"#, of: CharacterSet128(nameCharacters + ":/"), allowsEmpty: true)
+    fileprivate static let accessKeyID = ShapePattern(
+        #"[\w]*"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_"), allowsEmpty: true)
     fileprivate static let tagKey = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]+"#) { !$0.isEmpty && isTagText($0) }
     fileprivate static let tagValue = ShapePattern(#"[\p{L}\p{Z}\p{N}_.:/=+\-@]*"#, isTagText)
 
@@ -40,7 +43,8 @@ extension ShapePattern {
     @Sendable private static func isTagText(_ text: UnsafeRawBufferPointer) -> Bool {
         String(decoding: text, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
-            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber, .letterNumber, .otherNumber,
+            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
+                .letterNumber, .otherNumber,
                 .spaceSeparator, .lineSeparator, .paragraphSeparator:
                 true
             default: "_.:/=+-@".unicodeScalars.contains(scalar)
@@ -59,6 +63,8 @@ struct SessionTagInput: InputStructure {
     let tag: SessionTag
 
     init(reading members: inout Members) {
-        tag = SessionTag(key: members.required("Key", SessionShapes.tagKey), value: members.required("Value", SessionShapes.tagValue))
+        tag = SessionTag(
+            key: members.required("Key", SessionShapes.tagKey), value: members.required("Value", SessionShapes.tagValue)
+        )
     }
 }

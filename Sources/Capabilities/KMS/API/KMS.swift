@@ -22,7 +22,8 @@ extension Service {
             KMS.EnableKeyRotation.self, KMS.DisableKeyRotation.self, KMS.RotateKeyOnDemand.self,
             KMS.GetKeyRotationStatus.self, KMS.ListKeyRotations.self,
             KMS.GetKeyPolicy.self, KMS.PutKeyPolicy.self, KMS.ListKeyPolicies.self,
-            KMS.CreateGrant.self, KMS.RevokeGrant.self, KMS.RetireGrant.self, KMS.ListGrants.self, KMS.ListRetirableGrants.self,
+            KMS.CreateGrant.self, KMS.RevokeGrant.self, KMS.RetireGrant.self, KMS.ListGrants.self,
+            KMS.ListRetirableGrants.self,
             KMS.TagResource.self, KMS.UntagResource.self, KMS.ListResourceTags.self,
         ], writes: .serialized,
         recorded: RecordedParameters(
@@ -34,7 +35,8 @@ extension Service {
             """, policies: ["Policy"],
             // As in AWS, encryption contexts are not secret, so they are audited.
             maps: [
-                "DestinationEncryptionContext", "EncryptionContext", "EncryptionContextEquals", "EncryptionContextSubset", "SourceEncryptionContext",
+                "DestinationEncryptionContext", "EncryptionContext", "EncryptionContextEquals",
+                "EncryptionContextSubset", "SourceEncryptionContext",
             ]),
         secretMembers: ["Plaintext", "CiphertextBlob"], components: [KMSKeyCache.self], quotesWholeValues: true)
 }
@@ -59,7 +61,9 @@ package enum KMSCode: String, Sendable {
 }
 
 extension APIError.Code {
-    package static func kms(_ code: KMSCode) -> Self { .service(ServiceErrorCode(service: "kms", name: code.rawValue, status: 400)) }
+    package static func kms(_ code: KMSCode) -> Self {
+        .service(ServiceErrorCode(service: "kms", name: code.rawValue, status: 400))
+    }
 }
 
 extension APIError {
@@ -74,5 +78,7 @@ extension APIError {
         }
     }
 
-    static func unsupportedByKMS(_ feature: String) -> APIError { APIError(.kms(.unsupported), "This server does not offer \(feature).") }
+    static func unsupportedByKMS(_ feature: String) -> APIError {
+        APIError(.kms(.unsupported), "This server does not offer \(feature).")
+    }
 }

@@ -64,8 +64,10 @@ extension Call {
     /// Authorizes an additional resource that a KMS call touches, in the same way as the call's own subject.
     ///
     /// - Parameter action: Nil uses the call's own action.
-    func authorize<Subject: KMSSubject>(_ action: Action? = nil, on subject: Subject) throws(APIError) -> Subject.Found {
-        try subject.resolveAndAuthorize(action ?? Action(endpoint.action), self, try services.authorizer.rights(of: self))
+    func authorize<Subject: KMSSubject>(_ action: Action? = nil, on subject: Subject) throws(APIError) -> Subject.Found
+    {
+        try subject.resolveAndAuthorize(
+            action ?? Action(endpoint.action), self, try services.authorizer.rights(of: self))
     }
 }
 
@@ -95,7 +97,9 @@ private final class SubjectResource<Subject: KMSSubject>: CapabilityResource {
 
     /// Never called: policies are evaluated against what the subject resolves to, such as a ``KeyResource``, not
     /// against the subject itself.
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
+    {
         throw .internalFailure
     }
 

@@ -10,9 +10,12 @@ enum KMSShapes {
     static let policy = StringShape(1...131_072)
     static let policyName = StringShape(1...128)
     /// The name of an alias or a grant.
-    static let name = StringShape(1...256, pattern: ShapePattern("^[a-zA-Z0-9:/_-]+$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+    static let name = StringShape(
+        1...256,
+        pattern: ShapePattern("^[a-zA-Z0-9:/_-]+$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
     static let principal = StringShape(
-        1...256, pattern: ShapePattern(#"^[\w+=,.@:/-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@:/-")))
+        1...256,
+        pattern: ShapePattern(#"^[\w+=,.@:/-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "_+=,.@:/-")))
     static let grantID = StringShape(1...128)
     static let grantToken = StringShape(1...8192, isSensitive: true)
     static let plaintext = SecretBlobShape(length: 1...4096)
@@ -34,7 +37,9 @@ enum KMSShapes {
         GenerateDataKeyPair GenerateDataKeyPairWithoutPlaintext
         """)
 
-    static func oneOf(_ words: String) -> StringShape { StringShape(oneOf: words.split(whereSeparator: \.isWhitespace).map { String($0) }) }
+    static func oneOf(_ words: String) -> StringShape {
+        StringShape(oneOf: words.split(whereSeparator: \.isWhitespace).map { String($0) })
+    }
 }
 
 /// A string map whose keys are compared byte by byte. `String` keys would treat different Unicode encodings of one
@@ -66,7 +71,9 @@ extension EncryptionContext {
 
     func check() throws(APIError) {
         let counts = texts.map(\.utf8.count)
-        guard !counts.contains(0), counts.reduce(0, +) <= Self.byteCountMax else { throw APIError(.validation, "Invalid EncryptionContext") }
+        guard !counts.contains(0), counts.reduce(0, +) <= Self.byteCountMax else {
+            throw APIError(.validation, "Invalid EncryptionContext")
+        }
     }
 }
 
@@ -82,9 +89,10 @@ struct KeyListInput: InputStructure {
     let keyID: String
     let paging: KMSPaging
 
-    init(reading members: inout Members) { 
-    keyID = members.required("KeyId", KMSShapes.keyID)
-    paging = KMSPaging(reading: &members) }
+    init(reading members: inout Members) {
+        keyID = members.required("KeyId", KMSShapes.keyID)
+        paging = KMSPaging(reading: &members)
+    }
 }
 
 /// `Limit` and `Marker` (kms-api.md 5.4).
@@ -99,13 +107,16 @@ struct KMSPaging: InputStructure {
 
     /// The range to read from a long list to build one page: the items after the cursor, up to one more than the page
     /// holds.
-    func window(of subject: String, defaultLimit count: Int, _ call: Call) throws(APIError) -> (after: String, limit: Int) {
+    func window(of subject: String, defaultLimit count: Int, _ call: Call) throws(APIError) -> (
+        after: String, limit: Int
+    ) {
         (String(decoding: try cursor(of: subject, call) ?? [], as: UTF8.self), (limit.map { Int($0) } ?? count) + 1)
     }
 
     private func cursor(of subject: String, _ call: Call) throws(APIError) -> [UInt8]? {
         guard let marker else { return nil }
-        guard let last = try? call.services.pageTokens.cursor(in: marker, call.pageScope([subject]), now: call.now) else {
+        guard let last = try? call.services.pageTokens.cursor(in: marker, call.pageScope([subject]), now: call.now)
+        else {
             throw APIError(.kms(.invalidMarker), nil)
         }
         return last
@@ -116,15 +127,20 @@ struct KMSPaging: InputStructure {
     /// - Parameter subject: What the list is about. A marker is valid only for the same subject.
     /// - Parameter sortKey: An item's sort key. `items` must already be in that order.
     func page<Item: Sendable>(
-        _ name: StaticString, _ items: [Item], of subject: String, defaultLimit count: Int, _ call: Call, sortKey: (Item) -> String,
+        _ name: StaticString, _ items: [Item], of subject: String, defaultLimit count: Int, _ call: Call,
+        sortKey: (Item) -> String,
         write: @escaping @Sendable (inout JSONWriter, Item) -> Void
     ) throws(APIError) -> PlainOutput {
         let scope = call.pageScope([subject])
         let tokens = call.services.pageTokens
         var rest = items[...]
-        if let last = try cursor(of: subject, call) { rest = rest.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) } }
+        if let last = try cursor(of: subject, call) {
+            rest = rest.drop { !last.lexicographicallyPrecedes(sortKey($0).utf8) }
+        }
         let page = Array(rest.prefix(limit.map { Int($0) } ?? count))
-        let next = page.count < rest.count ? page.last.map { tokens.token(cursor: Array(sortKey($0).utf8), scope, now: call.now) } : nil
+        let next =
+            page.count < rest.count
+            ? page.last.map { tokens.token(cursor: Array(sortKey($0).utf8), scope, now: call.now) } : nil
         return PlainOutput { json in
             json.array(name, page) { json, item in json.object { write(&$0, item) } }
             json.member("NextMarker", ifAny: next)

@@ -21,7 +21,9 @@ extension ChangeKeys: StateCommand {
     package var level: FeatureLevel { .v0_6 }
 
     /// Committed before the response, because key lookups do not wait for a commit.
-    package func effects(in schema: Schema) -> CommandEffects { CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer) }
+    package func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
+    }
 
     package var requiresConfirmedTime: Bool { true }
 
@@ -35,7 +37,9 @@ extension ChangeKeys: StateCommand {
     }
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -37,7 +37,9 @@ extension KeyRecord {
         switch change {
         case .key(let new) where state == .enabled && new.state != .enabled: .credential
         // If these fields are unchanged, the call changes the policy or the tags, or is a repeat.
-        case .key(let new): (new.state, new.description, new.schedule, new.rotations) == (state, description, schedule, rotations) ? .policy : nil
+        case .key(let new):
+            (new.state, new.description, new.schedule, new.rotations) == (state, description, schedule, rotations)
+                ? .policy : nil
         case .removeGrant: .credential
         // Policies can grant access based on `kms:ResourceAliases`.
         case .removeAlias: .policy

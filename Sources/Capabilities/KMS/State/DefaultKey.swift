@@ -7,7 +7,9 @@ package enum DefaultKey {
     /// Whether `id` is empty or is the default key's alias or alias ARN.
     ///
     /// - Parameter id: A `KmsKeyId`, if there is one.
-    package static func isNamed(by id: String?) -> Bool { (id ?? "").isEmpty || id == alias || id?.hasSuffix(":" + alias) == true }
+    package static func isNamed(by id: String?) -> Bool {
+        (id ?? "").isEmpty || id == alias || id?.hasSuffix(":" + alias) == true
+    }
 }
 
 /// The default key as the KMS API presents it. It has no stored row, and its material comes from the keyring.
@@ -20,7 +22,9 @@ extension DefaultKey {
 
     /// Like ``isNamed(by:)``, but also accepts the key's UUID or ARN, which are not recognized below
     /// ``FeatureLevel/v0_6``.
-    package static func isIdentified(by id: String?) -> Bool { isNamed(by: id) || id == uuid || id?.hasSuffix(":key/" + uuid) == true }
+    package static func isIdentified(by id: String?) -> Bool {
+        isNamed(by: id) || id == uuid || id?.hasSuffix(":key/" + uuid) == true
+    }
 
     static func record(_ id: KeyID, createdAt: Timestamp, in scope: ARNScope) -> KeyRecord {
         let policy = """

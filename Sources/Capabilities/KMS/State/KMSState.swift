@@ -8,7 +8,9 @@ package enum KMSState {
     package static let description = StateDescription(
         commands: [ChangeKeys.self], tables: [.keys, .keyMaterial], salvage: { try $0.salvageKeys() },
         overdue: { store, time, limit in
-            try store.keys { $0.isDeletionDue(by: time) }.prefix(limit).map { OverdueDeletion(.key, arn: $0.id.arn(in: store.scope)) }
+            try store.keys { $0.isDeletionDue(by: time) }.prefix(limit).map {
+                OverdueDeletion(.key, arn: $0.id.arn(in: store.scope))
+            }
         })
 }
 
@@ -22,7 +24,8 @@ extension TableDescription {
     package static let keys = TableDescription("keys", snapshotOrder: 23, sweep: .sealed(.keys), verify: nil)
     /// Key generation reference -> its material, wrapped by the keyring for that reference and then sealed.
     static let keyMaterial = TableDescription(
-        "keyMaterial", snapshotOrder: 24, sweep: .sealed(.keyMaterial) { row, key, step in try step.rewrap(material: row, at: key) },
+        "keyMaterial", snapshotOrder: 24,
+        sweep: .sealed(.keyMaterial) { row, key, step in try step.rewrap(material: row, at: key) },
         verify: { try $0.verifyAllMaterial() })
 }
 
@@ -42,7 +45,9 @@ extension StateStore {
     /// Unwraps every generation of every key.
     fileprivate func verifyAllMaterial() throws -> TableCheck {
         let generations = try keys(where: { _ in true }).flatMap(\.generations)
-        for generation in generations where try material(generation) == nil { throw StoreError.corrupted(table: tables.keyMaterial.name) }
+        for generation in generations where try material(generation) == nil {
+            throw StoreError.corrupted(table: tables.keyMaterial.name)
+        }
         return TableCheck(rowCount: generations.count, valueCount: generations.count, lostValueCount: 0)
     }
 }

@@ -10,7 +10,9 @@ enum KeyRowKind: UInt8 {
     /// The format version, stored as the first byte of each row.
     fileprivate static let format: UInt8 = 1
 
-    func rowKey(_ account: AccountID, _ name: String = "") -> [UInt8] { [rawValue] + StateKeys.account(account).array + Array(name.utf8) }
+    func rowKey(_ account: AccountID, _ name: String = "") -> [UInt8] {
+        [rawValue] + StateKeys.account(account).array + Array(name.utf8)
+    }
     func rowKey(_ id: KeyID, _ name: String = "") -> [UInt8] { rowKey(id.account, id.uuid + name) }
 }
 
@@ -107,11 +109,15 @@ extension ByteReader {
     /// Maximum length of any decoded list; far more than the API allows.
     private static var keyListMax: Int { 65_536 }
 
-    private mutating func keyID() throws(DecodingFailure) -> KeyID { KeyID(account: try account(), number: try number()) }
+    private mutating func keyID() throws(DecodingFailure) -> KeyID {
+        KeyID(account: try account(), number: try number())
+    }
     private mutating func grantID() throws(DecodingFailure) -> String { try text(max: KeyGrant.idBytesMax) }
 
     private mutating func pairs() throws(DecodingFailure) -> [Tag] {
-        try list(max: Self.keyListMax) { reader throws(DecodingFailure) in Tag(key: TagKey(try reader.text()), value: try reader.text()) }
+        try list(max: Self.keyListMax) { reader throws(DecodingFailure) in
+            Tag(key: TagKey(try reader.text()), value: try reader.text())
+        }
     }
 
     mutating func keyRecord() throws(DecodingFailure) -> KeyRecord {
@@ -134,12 +140,16 @@ extension ByteReader {
 
     mutating func keyAlias() throws(DecodingFailure) -> KeyAlias {
         try expect(KeyRowKind.format)
-        return KeyAlias(name: try text(max: KeyAlias.nameBytesMax), key: try keyID(), createdAt: try timestamp(), changedAt: try timestamp())
+        return KeyAlias(
+            name: try text(max: KeyAlias.nameBytesMax), key: try keyID(), createdAt: try timestamp(),
+            changedAt: try timestamp())
     }
 
     mutating func keyGrant() throws(DecodingFailure) -> KeyGrant {
         try expect(KeyRowKind.format)
-        var grant = KeyGrant(key: try keyID(), issuer: try account(), createdAt: try timestamp(), grantee: try text(), scope: try grantScope())
+        var grant = KeyGrant(
+            key: try keyID(), issuer: try account(), createdAt: try timestamp(), grantee: try text(),
+            scope: try grantScope())
         grant.id = try grantID()
         grant.name = try optionalText(max: .max)
         grant.retiringPrincipal = try optionalText(max: .max)
@@ -154,7 +164,9 @@ extension ByteReader {
 
     mutating func changeKeys() throws(DecodingFailure) -> ChangeKeys {
         let basis = try accessBasis()
-        return ChangeKeys(basis: basis, changes: try list(max: Self.keyListMax) { reader throws(DecodingFailure) in try reader.keyChange() })
+        return ChangeKeys(
+            basis: basis,
+            changes: try list(max: Self.keyListMax) { reader throws(DecodingFailure) in try reader.keyChange() })
     }
 
     private mutating func keyChange() throws(DecodingFailure) -> KeyChange {
@@ -162,7 +174,8 @@ extension ByteReader {
         case 1: return .key(try keyRecord())
         case 2:
             return .material(
-                KeyGeneration(key: try keyID(), number: Int(try number(UInt32.self))), wrapped: try field(max: StateLimits.wrappedDataKeyBytesMax))
+                KeyGeneration(key: try keyID(), number: Int(try number(UInt32.self))),
+                wrapped: try field(max: StateLimits.wrappedDataKeyBytesMax))
         case 3: return .alias(try keyAlias())
         case 4: return .removeAlias(try text(max: KeyAlias.nameBytesMax))
         case 5: return .grant(try keyGrant())

@@ -15,7 +15,9 @@ package struct KeyID: Hashable, Sendable {
         return KeyID(account: account, number: UInt128(high) << 64 | UInt128(low))
     }
 
-    package var uuid: String { AuditID(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number)).description }
+    package var uuid: String {
+        AuditID(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number)).description
+    }
     package var isDefault: Bool { number == DefaultKey.number }
     package var isParameterDefault: Bool { number == ParameterDefaultKey.number }
     /// Whether KMS reports the key as AWS managed.
@@ -81,7 +83,9 @@ extension KeyGeneration {
         guard reference.hasPrefix("kms/") else { return nil }
         let found: KeyGeneration? = reference.utf8.span.bytes.withUnsafeBytes { bytes in
             var rest = bytes[...]
-            guard rest.skip("kms/"), let account = AccountID(rest.take(until: "/")), let key = KeyID(account: account, uuid: rest.prefix(36)) else {
+            guard rest.skip("kms/"), let account = AccountID(rest.take(until: "/")),
+                let key = KeyID(account: account, uuid: rest.prefix(36))
+            else {
                 return nil
             }
             return Int(rest.dropFirst(37).text).map { KeyGeneration(key: key, number: $0) }
@@ -112,10 +116,14 @@ package enum KeyName: Hashable, Sendable {
 
     /// - Parameter account: The account to assume if `text` is not an ARN.
     package init(_ text: String, for account: AccountID, in scope: ARNScope) throws(KeyFailure) {
-        self = try text.utf8.span.bytes.withUnsafeBytes { bytes throws(KeyFailure) in try Self.parse(bytes[...], for: account, in: scope) }
+        self = try text.utf8.span.bytes.withUnsafeBytes { bytes throws(KeyFailure) in
+            try Self.parse(bytes[...], for: account, in: scope)
+        }
     }
 
-    private static func parse(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure) -> KeyName {
+    private static func parse(_ whole: NameBytes, for account: AccountID, in scope: ARNScope) throws(KeyFailure)
+        -> KeyName
+    {
         var owner = account
         var rest = whole
         var isKey = false
@@ -125,7 +133,9 @@ package enum KeyName: Hashable, Sendable {
             let region = rest.take(until: ":")
             let named = AccountID(rest.take(until: ":"))
             isKey = rest.skip("key/")
-            guard partition == scope.partition, service == "kms", !region.isEmpty, let named, isKey || rest.starts(with: "alias/".utf8) else {
+            guard partition == scope.partition, service == "kms", !region.isEmpty, let named,
+                isKey || rest.starts(with: "alias/".utf8)
+            else {
                 throw .notFound("Invalid arn \(whole.text)")
             }
             guard region == scope.region else { throw .notFound("Invalid arn \(region)") }
@@ -134,8 +144,12 @@ package enum KeyName: Hashable, Sendable {
         if !isKey, rest.starts(with: "alias/".utf8) { return .alias(owner, rest.text) }
         guard let id = KeyID(account: owner, uuid: rest) else {
             // A multi-Region key ID is well-formed, although no such keys exist here.
-            let isValid = rest.text.hasPrefix("mrk-") && rest.count == 36 && rest.text.dropFirst(4).allSatisfy(\.isHexDigit)
-            throw .notFound(isValid ? "Key '\(scope.kmsARN(account: owner, "key/" + rest.text))' does not exist" : "Invalid keyId '\(rest.text)'")
+            let isValid =
+                rest.text.hasPrefix("mrk-") && rest.count == 36 && rest.text.dropFirst(4).allSatisfy(\.isHexDigit)
+            throw .notFound(
+                isValid
+                    ? "Key '\(scope.kmsARN(account: owner, "key/" + rest.text))' does not exist"
+                    : "Invalid keyId '\(rest.text)'")
         }
         return .key(id)
     }
@@ -156,7 +170,11 @@ package enum KeyName: Hashable, Sendable {
 
     /// The error that KMS returns when the key does not exist.
     package func notFound(in scope: ARNScope) -> KeyFailure {
-        if case .key = self { .notFound("Key '\(arn(in: scope))' does not exist") } else { .notFound("Alias \(arn(in: scope)) is not found.") }
+        if case .key = self {
+            .notFound("Key '\(arn(in: scope))' does not exist")
+        } else {
+            .notFound("Alias \(arn(in: scope)) is not found.")
+        }
     }
 }
 
@@ -184,7 +202,9 @@ package enum KeyFailure: Error, Hashable, CustomStringConvertible {
 }
 
 extension ARNScope {
-    package func kmsARN(account: AccountID, _ resource: String) -> String { "arn:\(partition):kms:\(region):\(account):\(resource)" }
+    package func kmsARN(account: AccountID, _ resource: String) -> String {
+        "arn:\(partition):kms:\(region):\(account):\(resource)"
+    }
 }
 
 extension AuditFields {

@@ -14,9 +14,10 @@ package struct KeyRecord: Equatable, Sendable {
         /// When rotation was enabled, or when the last scheduled rotation ran.
         package var since: Timestamp
 
-        package init(days: UInt16, since: Timestamp) { 
-        self.days = days
-        self.since = since }
+        package init(days: UInt16, since: Timestamp) {
+            self.days = days
+            self.since = since
+        }
 
         package var next: Timestamp { since.adding(days: Int(days)) }
     }
@@ -37,10 +38,11 @@ package struct KeyRecord: Equatable, Sendable {
     /// One entry for each generation after the first.
     package var rotations: [Rotation] = []
 
-    package init(id: KeyID, createdAt: Timestamp, policy: String) { 
-    self.id = id
-    self.createdAt = createdAt
-    self.policy = policy }
+    package init(id: KeyID, createdAt: Timestamp, policy: String) {
+        self.id = id
+        self.createdAt = createdAt
+        self.policy = policy
+    }
 
     /// The generation used for encryption.
     package var newest: KeyGeneration { KeyGeneration(key: id, number: rotations.count + 1) }
@@ -94,9 +96,10 @@ package struct KeyGrant: Equatable, Sendable {
         /// Whether the context must contain no other pairs.
         package let isExact: Bool
 
-        package init(_ context: EncryptionContext, isExact: Bool) { 
-        self.context = context
-        self.isExact = isExact }
+        package init(_ context: EncryptionContext, isExact: Bool) {
+            self.context = context
+            self.isExact = isExact
+        }
 
         /// As in AWS, names are case-insensitive here (see `GrantConstraints` in the API model).
         package func isSatisfied(_ other: EncryptionContext) -> Bool {
@@ -113,9 +116,10 @@ package struct KeyGrant: Equatable, Sendable {
         package let operations: [String]
         package let constraint: Constraint?
 
-        package init(operations: [String], constraint: Constraint?) { 
-        self.operations = operations
-        self.constraint = constraint }
+        package init(operations: [String], constraint: Constraint?) {
+            self.operations = operations
+            self.constraint = constraint
+        }
 
         /// Whether this scope allows everything that `other` allows.
         package func covers(_ other: Scope) -> Bool {

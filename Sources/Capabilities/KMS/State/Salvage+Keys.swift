@@ -23,20 +23,27 @@ extension Salvage {
                     keptMaterial.insert(reference)
                     guard (try? store.material(generation, in: txn)) == nil else { continue }
                     // Replace the lost material, so that the key and its other generations stay usable.
-                    let wrapped = try store.keyring.wrapKeyMaterial(.random(count: AESGCM.keyByteCount), reference: generation.reference)
+                    let wrapped = try store.keyring.wrapKeyMaterial(
+                        .random(count: AESGCM.keyByteCount), reference: generation.reference)
                     try seal(wrapped, in: tables.keyMaterial, key: reference, &txn)
-                    report(key.id.arn(in: store.scope), "generation \(generation.number) is lost, and with it all that it has encrypted")
+                    report(
+                        key.id.arn(in: store.scope),
+                        "generation \(generation.number) is lost, and with it all that it has encrypted")
                 }
             }
         }
         try update(tables.keyMaterial) { reference, txn in
             guard !keptMaterial.contains(reference) else { return }
             try tables.keyMaterial.raw.delete(reference.span.bytes, in: &txn)
-            guard let key = KeyGeneration(reference: String(decoding: reference, as: UTF8.self))?.key, !lost(tables.keys).isEmpty else { return }
+            guard let key = KeyGeneration(reference: String(decoding: reference, as: UTF8.self))?.key,
+                !lost(tables.keys).isEmpty
+            else { return }
             report(key.arn(in: store.scope), "is lost, and with it all that it has encrypted")
         }
         try update(tables.keys) { row, txn in
-            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !keptKeys.contains(key) else { return }
+            guard let key = try store.key(namedByRow: row, in: txn), !key.isDefault, !keptKeys.contains(key) else {
+                return
+            }
             try tables.keys.raw.delete(row.span.bytes, in: &txn)
         }
     }

@@ -15,14 +15,19 @@ package struct FoundKey: Sendable {
 extension StateStore {
     package func key(_ name: KeyName) throws -> FoundKey? {
         try environment.read { txn in
-            guard let record = try visibleKey(name, in: txn), let revision = try accessRevision(of: name.account, in: txn) else { return nil }
+            guard let record = try visibleKey(name, in: txn),
+                let revision = try accessRevision(of: name.account, in: txn)
+            else { return nil }
             let basis = AccessBasis(account: name.account, revision: revision)
             return FoundKey(record: record, basis: basis, appliedIndex: try position(in: txn).appliedIndex)
         }
     }
 
     private func visibleKey(_ name: KeyName, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
-        guard [.alias(name.account, ParameterDefaultKey.alias), .key(ParameterDefaultKey.id(in: name.account))].contains(name) else {
+        guard
+            [.alias(name.account, ParameterDefaultKey.alias), .key(ParameterDefaultKey.id(in: name.account))].contains(
+                name)
+        else {
             guard let id = try keyID(name, in: txn) else { return nil }
             return try key(id, in: txn)
         }
@@ -36,12 +41,15 @@ extension StateStore {
         var found: [String] = []
         try environment.read { txn in
             let prefix = KeyRowKind.key.rowKey(account)
-            try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, last)), in: txn) { key, _ in
+            try tables.keys.raw.forEach(
+                prefix: prefix.span.bytes, from: .after(KeyRowKind.key.rowKey(account, last)), in: txn
+            ) { key, _ in
                 found.append(key.withUnsafeBytes { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) })
                 return found.count < limit ? .continue : .stop
             }
         }
-        for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where builtIn > last {
+        for builtIn in [DefaultKey.id(in: account).uuid, ParameterDefaultKey.id(in: account).uuid] where builtIn > last
+        {
             found.insert(builtIn, at: found.firstIndex { $0 > builtIn } ?? found.count)
         }
         return Array(found.prefix(limit))
@@ -60,7 +68,8 @@ extension StateStore {
     /// Returns an account's aliases sorted by name, including those of the default keys.
     package func aliases(of account: AccountID, after last: String = "", limit: Int = .max) throws -> [KeyAlias] {
         try environment.read { txn -> [KeyAlias] in
-            var found: [KeyAlias] = try keyRows(KeyRowKind.alias.rowKey(account), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
+            var found: [KeyAlias] = try keyRows(KeyRowKind.alias.rowKey(account), after: last, limit: limit, in: txn) {
+                reader throws(DecodingFailure) in
                 try reader.keyAlias()
             }
             for name in [DefaultKey.alias, ParameterDefaultKey.alias] where name > last {
@@ -75,9 +84,13 @@ extension StateStore {
         try environment.read { txn in try visibleAlias(name, of: account, in: txn) }
     }
 
-    private func visibleAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyAlias? {
+    private func visibleAlias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable)
+        throws -> KeyAlias?
+    {
         guard name == ParameterDefaultKey.alias else { return try alias(name, of: account, in: txn) }
-        return try visibleKey(.alias(account, name), in: txn).map { KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt) }
+        return try visibleKey(.alias(account, name), in: txn).map {
+            KeyAlias(name: name, key: $0.id, createdAt: $0.createdAt, changedAt: $0.createdAt)
+        }
     }
 
     /// Returns a key's grants, sorted by ID.
@@ -85,20 +98,25 @@ extension StateStore {
         on key: KeyID, after last: String = "", limit: Int = .max, where isWanted: (KeyGrant) -> Bool = { _ in true }
     ) throws -> [KeyGrant] {
         try environment.read { txn in
-            try keyRows(KeyRowKind.grant.rowKey(key), after: last, limit: limit, in: txn) { reader throws(DecodingFailure) in
+            try keyRows(KeyRowKind.grant.rowKey(key), after: last, limit: limit, in: txn) {
+                reader throws(DecodingFailure) in
                 let grant = try reader.keyGrant()
                 return isWanted(grant) ? grant : nil
             }
         }
     }
 
-    package func grant(_ id: String, on key: KeyID) throws -> KeyGrant? { try environment.read { txn in try grant(id, on: key, in: txn) } }
+    package func grant(_ id: String, on key: KeyID) throws -> KeyGrant? {
+        try environment.read { txn in try grant(id, on: key, in: txn) }
+    }
 
     /// Returns the changes that bring an account's keys, aliases and grants from `revision` up to date. They are
     /// unordered and exclude key material.
     ///
     /// - Returns: Nil if the ``AccountJournal`` does not cover that range.
-    package func keyChanges(of account: AccountID, after revision: UInt64) throws -> (revision: UInt64, changes: [KeyChange])? {
+    package func keyChanges(of account: AccountID, after revision: UInt64) throws -> (
+        revision: UInt64, changes: [KeyChange]
+    )? {
         try environment.read { txn -> (revision: UInt64, changes: [KeyChange])? in
             guard let newest = try accessRevision(of: account, in: txn),
                 let rows = journal.rows(KeyJournalRow.self, of: account, after: revision, through: newest)
@@ -107,8 +125,10 @@ extension StateStore {
             for row in rows {
                 switch row {
                 case .key(let id): changes.append(try key(id, in: txn).map(KeyChange.key) ?? .destroy(id))
-                case .alias(let name): changes.append(try alias(name, of: account, in: txn).map(KeyChange.alias) ?? .removeAlias(name))
-                case .grant(let key, let id): changes.append(try grant(id, on: key, in: txn).map(KeyChange.grant) ?? .removeGrant(key, id: id))
+                case .alias(let name):
+                    changes.append(try alias(name, of: account, in: txn).map(KeyChange.alias) ?? .removeAlias(name))
+                case .grant(let key, let id):
+                    changes.append(try grant(id, on: key, in: txn).map(KeyChange.grant) ?? .removeGrant(key, id: id))
                 }
             }
             return (newest, changes)
@@ -128,7 +148,9 @@ extension StateStore {
     // MARK: Material
 
     /// Returns the material regardless of the key's state, or nil if the key was deleted.
-    package func material(_ generation: KeyGeneration) throws -> KeyMaterial? { try environment.read { txn in try material(generation, in: txn) } }
+    package func material(_ generation: KeyGeneration) throws -> KeyMaterial? {
+        try environment.read { txn in try material(generation, in: txn) }
+    }
 
     /// Returns the material that encrypts under a `KmsKeyId`, or nil for the default key. No policy is checked.
     ///
@@ -146,14 +168,18 @@ extension StateStore {
     }
 
     private func usableMaterial(of name: KeyName, _ generation: KeyGeneration?) throws -> KeyMaterial {
-        guard let key = try key(name)?.record, let material = try material(generation ?? key.newest) else { throw name.notFound(in: scope) }
+        guard let key = try key(name)?.record, let material = try material(generation ?? key.newest) else {
+            throw name.notFound(in: scope)
+        }
         if let failure = key.failure(in: scope) { throw failure }
         return material
     }
 
     // MARK: Within a transaction
 
-    package func material(_ generation: KeyGeneration, in txn: borrowing some Transaction & ~Copyable) throws -> KeyMaterial? {
+    package func material(_ generation: KeyGeneration, in txn: borrowing some Transaction & ~Copyable) throws
+        -> KeyMaterial?
+    {
         let reference = generation.reference
         guard let wrapped = try open(tables.keyMaterial, key: reference.utf8.span.bytes, in: txn) else { return nil }
         return try KeyMaterial(wrapped: wrapped, reference: reference, keyring: keyring)
@@ -168,33 +194,43 @@ extension StateStore {
         }
     }
 
-    private func alias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyAlias? {
+    private func alias(_ name: String, of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> KeyAlias?
+    {
         guard name != DefaultKey.alias else {
             guard let key = try key(DefaultKey.id(in: account), in: txn) else { return nil }
             return KeyAlias(name: name, key: key.id, createdAt: key.createdAt, changedAt: key.createdAt)
         }
         let rowKey = KeyRowKind.alias.rowKey(account, name)
-        guard name.utf8.count <= KeyAlias.nameBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn) else { return nil }
+        guard name.utf8.count <= KeyAlias.nameBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn)
+        else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyAlias() }
     }
 
-    private func grant(_ id: String, on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyGrant? {
+    private func grant(_ id: String, on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyGrant?
+    {
         let rowKey = KeyRowKind.grant.rowKey(key, id)
-        guard id.utf8.count <= KeyGrant.idBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn) else { return nil }
+        guard id.utf8.count <= KeyGrant.idBytesMax, let row = try open(tables.keys, key: rowKey.span.bytes, in: txn)
+        else { return nil }
         return try decode(keyRow: row) { reader throws(DecodingFailure) in try reader.keyGrant() }
     }
 
     package func key(_ id: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> KeyRecord? {
         guard id.isDefault else {
-            return try keyRows(KeyRowKind.key.rowKey(id), in: txn) { reader throws(DecodingFailure) in try reader.keyRecord() }.first
+            return try keyRows(KeyRowKind.key.rowKey(id), in: txn) { reader throws(DecodingFailure) in
+                try reader.keyRecord()
+            }.first
         }
-        guard let row = try open(tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn) else { return nil }
+        guard let row = try open(tables.accounts, key: StateKeys.account(id.account).span.bytes, in: txn) else {
+            return nil
+        }
         let account = try decode(tables.accounts) { try AccountRecord(decoding: row.span.bytes) }
         return DefaultKey.record(id, createdAt: account.createdAt, in: scope)
     }
 
     func aliases(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyAlias] {
-        try keyRows(KeyRowKind.alias.rowKey(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias() }
+        try keyRows(KeyRowKind.alias.rowKey(account), in: txn) { reader throws(DecodingFailure) in try reader.keyAlias()
+        }
     }
 
     func grants(on key: KeyID, in txn: borrowing some Transaction & ~Copyable) throws -> [KeyGrant] {
@@ -203,13 +239,15 @@ extension StateStore {
 
     /// Decodes the key stored in a row. Returns nil for an alias or grant row.
     package func key(inRow row: [UInt8], _ txn: borrowing ReadTransaction) throws -> KeyRecord? {
-        guard row.first == KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        guard row.first == KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn)
+        else { return nil }
         return try decode(keyRow: opened) { reader throws(DecodingFailure) in try reader.keyRecord() }
     }
 
     /// Returns the key that an alias or grant row refers to, or nil for a key row.
     func key(namedByRow row: [UInt8], in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard row.first != KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn) else { return nil }
+        guard row.first != KeyRowKind.key.rawValue, let opened = try open(tables.keys, key: row.span.bytes, in: txn)
+        else { return nil }
         return try decode(keyRow: opened) { reader throws(DecodingFailure) in
             row.first == KeyRowKind.alias.rawValue ? try reader.keyAlias().key : try reader.keyGrant().key
         }
@@ -222,13 +260,17 @@ extension StateStore {
         var rows: [Row] = []
         let start: Start<[UInt8]> = last.isEmpty ? .edge : .after(prefix + Array(last.utf8))
         try tables.keys.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { key, sealed in
-            if let row = try decode(keyRow: try keyring.openRecord(sealed, table: tables.keys.name, key: key), read) { rows.append(row) }
+            if let row = try decode(keyRow: try keyring.openRecord(sealed, table: tables.keys.name, key: key), read) {
+                rows.append(row)
+            }
             return rows.count < limit ? .continue : .stop
         }
         return rows
     }
 
-    private func decode<Row>(keyRow row: [UInt8], _ read: (inout ByteReader) throws(DecodingFailure) -> Row) throws -> Row {
+    private func decode<Row>(keyRow row: [UInt8], _ read: (inout ByteReader) throws(DecodingFailure) -> Row) throws
+        -> Row
+    {
         try decode(tables.keys) { try ByteReader.decode(row.span.bytes, read) }
     }
 }

@@ -16,8 +16,10 @@ extension Transition {
         if let row = change.journalRow { store.journal.recordChange(row, of: mutation.account, at: index) }
         switch change {
         case .key(let key): try seal(keyRow: KeyRowKind.key.rowKey(key.id), in: &txn) { $0.write(key) }
-        case .alias(let alias): try seal(keyRow: KeyRowKind.alias.rowKey(mutation.account, alias.name), in: &txn) { $0.write(alias) }
-        case .grant(let grant): try seal(keyRow: KeyRowKind.grant.rowKey(grant.key, grant.id), in: &txn) { $0.write(grant) }
+        case .alias(let alias):
+            try seal(keyRow: KeyRowKind.alias.rowKey(mutation.account, alias.name), in: &txn) { $0.write(alias) }
+        case .grant(let grant):
+            try seal(keyRow: KeyRowKind.grant.rowKey(grant.key, grant.id), in: &txn) { $0.write(grant) }
         case .removeAlias(let name): try delete(keyRow: KeyRowKind.alias.rowKey(mutation.account, name), in: &txn)
         case .removeGrant(let key, let id): try delete(keyRow: KeyRowKind.grant.rowKey(key, id), in: &txn)
         case .destroy(let id): try destroy(id, in: &txn)
@@ -30,9 +32,13 @@ extension Transition {
 
     private mutating func destroy(_ id: KeyID, in txn: inout WriteTransaction) throws {
         guard let key = try store.key(id, in: txn) else { return }
-        for alias in try store.aliases(of: id.account, in: txn) where alias.key == id { try applyKeyChange(.removeAlias(alias.name), in: &txn) }
+        for alias in try store.aliases(of: id.account, in: txn) where alias.key == id {
+            try applyKeyChange(.removeAlias(alias.name), in: &txn)
+        }
         for grant in try store.grants(on: id, in: txn) { try applyKeyChange(.removeGrant(id, id: grant.id), in: &txn) }
-        for reference in key.generations.map(\.reference) { try delete(tables.keyMaterial, key: reference.utf8.span.bytes, in: &txn) }
+        for reference in key.generations.map(\.reference) {
+            try delete(tables.keyMaterial, key: reference.utf8.span.bytes, in: &txn)
+        }
         try delete(keyRow: KeyRowKind.key.rowKey(id), in: &txn)
         recordSystemEvent("DeleteKey", onKey: id)
         try requestKeyRotation(in: &txn)
@@ -43,11 +49,15 @@ extension Transition {
         recordSystemEvent(action, of: "kms") { $0.add(key: .key(key), in: scope) }
     }
 
-    private mutating func seal(keyRow: [UInt8], in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void) throws {
+    private mutating func seal(keyRow: [UInt8], in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void)
+        throws
+    {
         try seal(tables.keys, key: keyRow.span.bytes, in: &txn, encode)
     }
 
-    private mutating func delete(keyRow: [UInt8], in txn: inout WriteTransaction) throws { try delete(tables.keys, key: keyRow.span.bytes, in: &txn) }
+    private mutating func delete(keyRow: [UInt8], in txn: inout WriteTransaction) throws {
+        try delete(tables.keys, key: keyRow.span.bytes, in: &txn)
+    }
 }
 
 /// Identifies a changed row in the ``AccountJournal``.

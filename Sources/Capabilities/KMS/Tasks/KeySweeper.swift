@@ -12,7 +12,9 @@ package struct KeySweeper: LeaderTask {
 
     package func run(with state: StateHandle) async {
         while !Task.isCancelled {
-            do { try await sweep(with: state) } catch { logger.warning("KMS keys that are due cannot be read", metadata: ["error": "\(error)"]) }
+            do { try await sweep(with: state) } catch {
+                logger.warning("KMS keys that are due cannot be read", metadata: ["error": "\(error)"])
+            }
             await state.sleep(Self.interval)
         }
     }
@@ -28,8 +30,11 @@ package struct KeySweeper: LeaderTask {
             // Read the key term before wrapping new material, so that the log entry is retired no later than the key
             // that wraps the material.
             let term = store.keyring.currentTerm
-            let changes = key.record.state == .enabled ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(due.id)]
-            var mutation = state.mutation(.changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: due.id.account, at: now)
+            let changes =
+                key.record.state == .enabled
+                ? try key.record.rotated(at: now, onDemand: false, store.keyring) : [.destroy(due.id)]
+            var mutation = state.mutation(
+                .changeKeys(ChangeKeys(basis: key.basis, changes: changes)), in: due.id.account, at: now)
             mutation.keyTerm = term
             _ = try? await state.submit(mutation)
         }
@@ -37,7 +42,9 @@ package struct KeySweeper: LeaderTask {
 }
 
 extension KeyRecord {
-    func isDeletionDue(by time: Timestamp) -> Bool { if case .pendingDeletion(let date) = state { date <= time } else { false } }
+    func isDeletionDue(by time: Timestamp) -> Bool {
+        if case .pendingDeletion(let date) = state { date <= time } else { false }
+    }
 
     /// As in AWS, the rotation of a disabled key waits until it is enabled.
     fileprivate func isDue(at now: Timestamp) -> Bool {

@@ -70,5 +70,7 @@ extension KubernetesClient {
 
     /// - Returns: False if the record was changed concurrently.
     @discardableResult
-    func updateRecord(_ patch: ReleaseRecord) async throws -> Bool { try await self.patch(.configMap, recordName, patch) }
+    func updateRecord(_ patch: ReleaseRecord) async throws -> Bool {
+        try await self.patch(.configMap, recordName, patch)
+    }
 }

@@ -13,7 +13,9 @@ struct StatefulSet: Decodable, Sendable {
 
     /// The desired number of nodes. Nil unless `replicas` was set by the chart: `kubectl scale` only stops pods and
     /// removes no node.
-    var nodeCount: Int? { spec.replicas > 0 && metadata.annotations?["conclave/nodes"] == "\(spec.replicas)" ? spec.replicas : nil }
+    var nodeCount: Int? {
+        spec.replicas > 0 && metadata.annotations?["conclave/nodes"] == "\(spec.replicas)" ? spec.replicas : nil
+    }
 
     /// The ``ChartPlan`` that new pods get.
     var planText: String? { spec.template.metadata.annotations?["conclave/plan"] }

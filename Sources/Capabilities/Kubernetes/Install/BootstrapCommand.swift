@@ -18,7 +18,8 @@ struct BootstrapCommand: AsyncParsableCommand {
     private static let secretName = "AWS_SECRET_ACCESS_KEY"
 
     static let configuration = CommandConfiguration(
-        commandName: "bootstrap", abstract: "Create the keys of a new cluster, and register Kubernetes as an issuer of web identities.",
+        commandName: "bootstrap",
+        abstract: "Create the keys of a new cluster, and register Kubernetes as an issuer of web identities.",
         discussion: """
             Keys are created only when every pod has reported an empty volume. An existing Secret is never changed.
 
@@ -48,7 +49,9 @@ struct BootstrapCommand: AsyncParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func validate() throws {
-        guard (1...Self.nodesMax).contains(nodes) else { throw ValidationError("--nodes must be between 1 and \(Self.nodesMax)") }
+        guard (1...Self.nodesMax).contains(nodes) else {
+            throw ValidationError("--nodes must be between 1 and \(Self.nodesMax)")
+        }
     }
 
     func run() async throws {
@@ -68,35 +71,48 @@ struct BootstrapCommand: AsyncParsableCommand {
     private func ensureCluster(_ kubernetes: KubernetesClient) async throws -> String {
         let record = try await kubernetes.record()
         let hasSealKey = try await kubernetes.get(.secret, sealSecret) != nil
-        let missingKey = InstallWait.NotReady("the Secret \(sealSecret) is missing; create it from your copy of the seal key")
+        let missingKey = InstallWait.NotReady(
+            "the Secret \(sealSecret) is missing; create it from your copy of the seal key")
         if let authority = record.authority {
             guard hasSealKey else { throw missingKey }
             return authority
         }
-        let unreportedPods = (0..<nodes).filter { !record.hasReportedEmptyVolume($0) }.map { "\(kubernetes.plan.name)-\($0)" }
-        guard unreportedPods.isEmpty else {
-            let advice = hasSealKey ? "" : "; if there is data, create the Secret \(sealSecret) from your copy of the seal key"
-            throw InstallWait.NotReady("no cluster answers yet, and \(unreportedPods.joined(separator: ", ")) did not report an empty volume\(advice)")
+        let unreportedPods = (0..<nodes).filter { !record.hasReportedEmptyVolume($0) }.map {
+            "\(kubernetes.plan.name)-\($0)"
         }
-        for claim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" }) where try await kubernetes.get(.claim, claim) != nil {
-            throw InstallWait.NotReady("the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
+        guard unreportedPods.isEmpty else {
+            let advice =
+                hasSealKey ? "" : "; if there is data, create the Secret \(sealSecret) from your copy of the seal key"
+            throw InstallWait.NotReady(
+                "no cluster answers yet, and \(unreportedPods.joined(separator: ", ")) did not report an empty volume\(advice)"
+            )
+        }
+        for claim in (nodes..<Self.nodesMax).map({ "data-\(kubernetes.plan.name)-\($0)" })
+        where try await kubernetes.get(.claim, claim) != nil {
+            throw InstallWait.NotReady(
+                "the claim \(claim) may hold data, and no pod has it; raise replicas, or delete the claim")
         }
         if !hasSealKey {
             guard createSealKey else { throw missingKey }
-            try await kubernetes.create(.secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
+            try await kubernetes.create(
+                .secret, Self.secret(sealSecret, isImmutable: true, [("seal.key", SealKey.random().secret)]))
         }
         if createAdminKey, try await kubernetes.get(.secret, adminSecret) == nil {
             // The account is a placeholder; `operator init` assigns the key's real account.
             let key = AccessKey.random(account: AccountNumber.random(), generation: 1)
             let id = SecretBytes(copying: Array(key.id.utf8).span.bytes)
-            try await kubernetes.create(.secret, Self.secret(adminSecret, isImmutable: false, [(Self.keyIDName, id), (Self.secretName, key.secret)]))
+            try await kubernetes.create(
+                .secret,
+                Self.secret(adminSecret, isImmutable: false, [(Self.keyIDName, id), (Self.secretName, key.secret)]))
         }
         if !record.allowsClusterCreation { try await kubernetes.updateRecord(record.allowingClusterCreation()) }
         throw InstallWait.NotReady("all volumes are empty, and \(kubernetes.plan.name)-0 is creating the cluster")
     }
 
     /// Builds a Secret without an owner or release label, so that neither Helm nor Argo CD deletes it.
-    private static func secret(_ name: String, isImmutable: Bool, _ data: [(key: String, value: SecretBytes)]) -> ByteBuffer {
+    private static func secret(_ name: String, isImmutable: Bool, _ data: [(key: String, value: SecretBytes)])
+        -> ByteBuffer
+    {
         var json = JSONWriter()
         json.object { json in
             json.member("apiVersion", "v1")
@@ -134,12 +150,21 @@ struct BootstrapCommand: AsyncParsableCommand {
             return value
         }
         let key = AccessCredentials(accessKeyID: try value(Self.keyIDName).revealed, secret: try value(Self.secretName))
-        let form = [("Action", "CreateOpenIDConnectProvider"), ("Version", "2010-05-08"), ("Url", issuer), ("ClientIDList.member.1", Self.audience)]
-        let answer = try await cluster.connect(authority: authority) { try await $0.query(form, of: "iam", as: key, region: cluster.region) }
+        let form = [
+            ("Action", "CreateOpenIDConnectProvider"), ("Version", "2010-05-08"), ("Url", issuer),
+            ("ClientIDList.member.1", Self.audience),
+        ]
+        let answer = try await cluster.connect(authority: authority) {
+            try await $0.query(form, of: "iam", as: key, region: cluster.region)
+        }
         let document = XMLAnswer(body: answer.body)
-        if answer.status == 200 || document.text("Code") == "EntityAlreadyExists" { return "\(issuer) is registered as an issuer of web identities." }
-        let refusal = ClientFailure(status: answer.status, code: document.text("Code"), message: document.text("Message"))
+        if answer.status == 200 || document.text("Code") == "EntityAlreadyExists" {
+            return "\(issuer) is registered as an issuer of web identities."
+        }
+        let refusal = ClientFailure(
+            status: answer.status, code: document.text("Code"), message: document.text("Message"))
         guard answer.status == 403 else { throw refusal }
-        return "The cluster refuses the key in the Secret \(adminSecret), so the providers of web identities stay as they are: \(refusal)"
+        return
+            "The cluster refuses the key in the Secret \(adminSecret), so the providers of web identities stay as they are: \(refusal)"
     }
 }

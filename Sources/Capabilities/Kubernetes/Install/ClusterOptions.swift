@@ -20,7 +20,8 @@ struct ClusterOptions: ParsableArguments {
     func connect<Value>(authority: String?, _ body: (HTTPSConnection) async throws -> Value) async throws -> Value {
         let endpoint = try RawSetting(text: endpointURL, origin: "--endpoint-url").parse(APIEndpoint.parse)
         let context = try TLSContext.apiClient(trusting: try caFile.map { try TextFile.readPEM($0) } ?? authority)
-        let connection = try await HTTPSConnection.open(endpoint, dialing: endpoint.address.host, context: context, answerTimeout: .seconds(20))
+        let connection = try await HTTPSConnection.open(
+            endpoint, dialing: endpoint.address.host, context: context, answerTimeout: .seconds(20))
         do {
             let value = try await body(connection)
             await connection.close()

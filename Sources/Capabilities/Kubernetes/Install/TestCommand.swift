@@ -9,13 +9,19 @@ internal import JSON
 struct TestCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test", abstract: "Write a secret, read it back, and delete it.",
-        discussion: "Example:\n  conclave kubernetes test --endpoint-url https://conclave:8443 --region us-east-1 --ca-file ca.pem")
+        discussion:
+            "Example:\n  conclave kubernetes test --endpoint-url https://conclave:8443 --region us-east-1 --ca-file ca.pem"
+    )
 
     @OptionGroup var cluster: ClusterOptions
 
     func run() async throws {
-        guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"), let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY") else {
-            throw CommandFailure(description: "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
+        guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"),
+            let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")
+        else {
+            throw CommandFailure(
+                description:
+                    "no access key: put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the administrator's Secret")
         }
         let key = AccessCredentials(accessKeyID: id, secret: secret)
         let token = UUID().uuidString.lowercased()
@@ -25,7 +31,9 @@ struct TestCommand: AsyncParsableCommand {
             @discardableResult
             func call(_ operation: String, _ write: (inout JSONWriter) -> Void) async throws -> SecretsAnswer {
                 let answer = try await connection.call(operation, as: key, region: cluster.region, write)
-                guard answer.status == 200 else { throw CommandFailure(description: "\(operation) failed: \(answer.refusal)") }
+                guard answer.status == 200 else {
+                    throw CommandFailure(description: "\(operation) failed: \(answer.refusal)")
+                }
                 return answer
             }
             try await call("CreateSecret") { json in
@@ -38,7 +46,9 @@ struct TestCommand: AsyncParsableCommand {
                 json.member("SecretId", name)
                 json.member("ForceDeleteWithoutRecovery", true)
             }
-            guard read == value else { throw CommandFailure(description: "\(name) was read back with another value; run 'conclave status'") }
+            guard read == value else {
+                throw CommandFailure(description: "\(name) was read back with another value; run 'conclave status'")
+            }
         }
         FileHandles.print("Wrote, read and deleted the secret \(name).\n")
     }

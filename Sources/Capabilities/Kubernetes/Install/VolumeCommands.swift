@@ -9,7 +9,8 @@ internal import Operator
 /// container would wait a minute for the job's Secrets.
 struct ReportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report", abstract: "Report an empty volume, and wait until the pod can found a cluster or join one.",
+        commandName: "report",
+        abstract: "Report an empty volume, and wait until the pod can found a cluster or join one.",
         discussion: "Example:\n  conclave kubernetes report")
 
     func run() async throws {
@@ -22,8 +23,11 @@ struct ReportCommand: AsyncParsableCommand {
         try await InstallWait.retry {
             let record = try await kubernetes.record()
             if record.authority != nil || (ordinal == 0 && record.allowsClusterCreation) { return }
-            if !record.hasReportedEmptyVolume(ordinal) { try await kubernetes.updateRecord(record.reportingEmptyVolume(ordinal)) }
-            throw InstallWait.NotReady("this volume is empty, and no cluster answers yet; the log of the bootstrap job says more")
+            if !record.hasReportedEmptyVolume(ordinal) {
+                try await kubernetes.updateRecord(record.reportingEmptyVolume(ordinal))
+            }
+            throw InstallWait.NotReady(
+                "this volume is empty, and no cluster answers yet; the log of the bootstrap job says more")
         }
     }
 }
@@ -31,7 +35,8 @@ struct ReportCommand: AsyncParsableCommand {
 /// `conclave kubernetes prepare`: a pod's second init container.
 struct PrepareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prepare", abstract: "Found the cluster if the bootstrap job allows it, or else wait for the files that a join needs.",
+        commandName: "prepare",
+        abstract: "Found the cluster if the bootstrap job allows it, or else wait for the files that a join needs.",
         discussion: "Example:\n  conclave kubernetes prepare -- operator init --region us-east-1")
 
     @Argument(parsing: .postTerminator, help: "The command that makes the first node.")
@@ -47,7 +52,9 @@ struct PrepareCommand: AsyncParsableCommand {
         let createsCluster = try await InstallWait.retry {
             try Self.checkIsMounted("seal-key-file")
             if ordinal == 0, case let record = try await kubernetes.record(), record.allowsClusterCreation {
-                guard try await kubernetes.updateRecord(record.clearingSteps()) else { throw InstallWait.NotReady("\(kubernetes.recordName) has changed") }
+                guard try await kubernetes.updateRecord(record.clearingSteps()) else {
+                    throw InstallWait.NotReady("\(kubernetes.recordName) has changed")
+                }
                 return true
             }
             try Self.checkIsMounted("join-authority-file")
@@ -59,7 +66,8 @@ struct PrepareCommand: AsyncParsableCommand {
     }
 
     private static func checkIsMounted(_ setting: String) throws {
-        guard let file = EnvironmentVariables.text(EnvironmentVariables.name(of: setting)), access(file, F_OK) != 0 else { return }
+        guard let file = EnvironmentVariables.text(EnvironmentVariables.name(of: setting)), access(file, F_OK) != 0
+        else { return }
         throw InstallWait.NotReady("'\(file)' is not mounted yet; the log of the bootstrap job says more")
     }
 }

@@ -28,7 +28,11 @@ struct PodReconciler: Sendable {
         }
     }
 
-    private static var certificate: String? { EnvironmentVariables.text(EnvironmentVariables.name(of: "tls-certificate-file")).flatMap { try? TextFile.readPEM($0) } }
+    private static var certificate: String? {
+        EnvironmentVariables.text(EnvironmentVariables.name(of: "tls-certificate-file")).flatMap {
+            try? TextFile.readPEM($0)
+        }
+    }
 }
 
 extension NodeContext {

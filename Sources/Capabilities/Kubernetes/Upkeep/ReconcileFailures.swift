@@ -27,7 +27,8 @@ final class ReconcileFailures: Sendable {
             guard !Task.isCancelled else { return }
             let reason = "\(error)"
             if reason != previous?.reason {
-                logger.warning("the chart's values cannot be applied", metadata: ["part": "\(subject)", "error": "\(reason)"])
+                logger.warning(
+                    "the chart's values cannot be applied", metadata: ["part": "\(subject)", "error": "\(reason)"])
             }
             failures.withLock { $0[subject] = Failure(reason: reason, retryAt: .now + Self.retryDelay) }
         }
@@ -38,8 +39,10 @@ final class ReconcileFailures: Sendable {
     var findings: [Finding] {
         failures.withLock { $0 }.sorted { $0.key < $1.key }.map { subject, failure in
             Finding(
-                "chart-not-applied", .warning, subject: subject, text: "The Helm chart's values are not applied (\(subject)): \(failure.reason).",
-                advice: "Fix the cause, or change the values with 'helm upgrade'. The node retries every ten seconds.", grace: .seconds(15))
+                "chart-not-applied", .warning, subject: subject,
+                text: "The Helm chart's values are not applied (\(subject)): \(failure.reason).",
+                advice: "Fix the cause, or change the values with 'helm upgrade'. The node retries every ten seconds.",
+                grace: .seconds(15))
         }
     }
 }

@@ -21,7 +21,9 @@ struct ReleaseReconciler: LeaderTask {
     private var plan: ChartPlan { kubernetes.plan }
 
     func run(with state: StateHandle) async {
-        repeat { await failures.attempt("Kubernetes API", reconcile) } while (try? await Task.sleep(for: Self.interval)) != nil
+        repeat {
+            await failures.attempt("Kubernetes API", reconcile)
+        } while (try? await Task.sleep(for: Self.interval)) != nil
         failures.reset()
     }
 
@@ -36,13 +38,17 @@ struct ReleaseReconciler: LeaderTask {
             await failures.attempt(step.name) { try await apply(step, lastDigest: record.digest(ofStep: step.name)) }
         }
         // Publish last, so that pods waiting for the certificate find the cluster ready for them.
-        guard let authority = try node.store.clusterRecord()?.trustedPEM, record.publishing(authority) != nil else { return }
+        guard let authority = try node.store.clusterRecord()?.trustedPEM, record.publishing(authority) != nil else {
+            return
+        }
         try await changeRecord { $0.publishing(authority) }
     }
 
     private func shrink(to count: Int) async throws {
         while !Task.isCancelled {
-            let ordinals = try node.store.nodes().filter { $0.state == .active }.map { ($0.id.raw, plan.ordinal(ofHost: $0.peerAddress.host)) }
+            let ordinals = try node.store.nodes().filter { $0.state == .active }.map {
+                ($0.id.raw, plan.ordinal(ofHost: $0.peerAddress.host))
+            }
             guard ordinals.contains(where: { ($1 ?? 0) >= count }) else { return }
             let status = try await node.status()
             let serving = Set(status.nodes.filter { $0.voter && $0.role != "unreachable" }.map(\.id))
@@ -52,7 +58,8 @@ struct ReleaseReconciler: LeaderTask {
             guard try await kubernetes.statefulSet().nodeCount == count,
                 let next = try ScaleDown.nextToRemove(of: members, nodeCount: count, leader: status.node)
             else { return }
-            node.logger.notice("removing a node, as the chart asks for fewer", metadata: ["node": "\(next)", "replicas": "\(count)"])
+            node.logger.notice(
+                "removing a node, as the chart asks for fewer", metadata: ["node": "\(next)", "replicas": "\(count)"])
             try await ConclaveSubprocess.run(["cluster", "remove", "--node=\(next)"])
             if next == status.node { return }
         }
@@ -65,7 +72,8 @@ struct ReleaseReconciler: LeaderTask {
         // A restored or reinstalled cluster already has its seal.
         if try step.seal.map(node.sealNames().contains) != true {
             for command in step.commands {
-                try await ConclaveSubprocess.run(try command.map { $0 == ChartPlan.Step.issuerArgument ? try kubernetes.issuer() : $0 })
+                try await ConclaveSubprocess.run(
+                    try command.map { $0 == ChartPlan.Step.issuerArgument ? try kubernetes.issuer() : $0 })
             }
         }
         // Remove the file seal before the next step schedules a snapshot, which that seal could otherwise open. On

@@ -18,11 +18,14 @@ enum ScaleDown {
     /// - Throws: ``CommandFailure`` if the remaining nodes would have no majority.
     static func nextToRemove(of members: [Member], nodeCount: Int, leader: UInt64) throws(CommandFailure) -> UInt64? {
         func isSurplus(_ member: Member) -> Bool { member.ordinal.map { $0 >= nodeCount } ?? false }
-        func removalOrder(_ member: Member) -> (Int, UInt64) { (member.id == leader ? 2 : member.isServing ? 1 : 0, member.id) }
+        func removalOrder(_ member: Member) -> (Int, UInt64) {
+            (member.id == leader ? 2 : member.isServing ? 1 : 0, member.id)
+        }
         guard let next = members.filter(isSurplus).min(by: { removalOrder($0) < removalOrder($1) }) else { return nil }
         let staying = members.filter { !isSurplus($0) }
         guard 2 * staying.count(where: \.isServing) > staying.count else {
-            throw CommandFailure(description: "node \(next.id) is removed only when a majority of the nodes that stay answers")
+            throw CommandFailure(
+                description: "node \(next.id) is removed only when a majority of the nodes that stay answers")
         }
         return next.id
     }
@@ -34,7 +37,9 @@ struct LeaveCommand: AsyncParsableCommand {
     private static let drainTime = Swift.Duration.seconds(5)
 
     static let configuration = CommandConfiguration(
-        commandName: "leave", abstract: "Delay the stop of a pod until it gets no new connections and, if the cluster shrinks, its node is removed.",
+        commandName: "leave",
+        abstract:
+            "Delay the stop of a pod until it gets no new connections and, if the cluster shrinks, its node is removed.",
         discussion: "Example:\n  conclave kubernetes leave")
 
     /// Kubernetes stops all surplus pods at once, and they may be a majority, so they must keep voting until the leader
@@ -49,7 +54,9 @@ struct LeaveCommand: AsyncParsableCommand {
         // not stop a voter.
         var isSurplus = false
         while isSurplus || ContinuousClock.now < drainDeadline {
-            if let set = try? await kubernetes.statefulSet() { isSurplus = set.nodeCount.map { ordinal >= $0 } ?? false }
+            if let set = try? await kubernetes.statefulSet() {
+                isSurplus = set.nodeCount.map { ordinal >= $0 } ?? false
+            }
             try await Task.sleep(for: .seconds(1))
         }
     }

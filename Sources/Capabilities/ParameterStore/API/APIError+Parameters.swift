@@ -34,17 +34,21 @@ extension APIError {
     }
 
     static func versionNotFound(_ version: some StringProtocol, of name: String) -> APIError {
-        APIError(.versionNotFound, "Systems Manager could not find version \(version) of \(name). Verify the version and try again.")
+        APIError(
+            .versionNotFound,
+            "Systems Manager could not find version \(version) of \(name). Verify the version and try again.")
     }
 
     static func labelNotFound(_ label: String, of name: String) -> APIError {
         APIError(
             .versionNotFound,
-            "Systems Manager could not find a version of \(name) that has the specified label, \(label). Verify the parameter label and try again.")
+            "Systems Manager could not find a version of \(name) that has the specified label, \(label). Verify the parameter label and try again."
+        )
     }
 
     static func invalidToken(_ token: String) -> APIError {
-        APIError(.ssm("InvalidNextToken"), "The following token is invalid: \(String(token.unicodeScalars.prefix(2_048))).")
+        APIError(
+            .ssm("InvalidNextToken"), "The following token is invalid: \(String(token.unicodeScalars.prefix(2_048))).")
     }
 
     // MARK: Writing
@@ -54,7 +58,8 @@ extension APIError {
             + "tags for an existing parameter, please use AddTagsToResource or RemoveTagsFromResource.")
     static let keyWithoutSecureString = invalid("KeyId is required for SecureString type parameter only.")
     static let nestedParameter = invalid(
-        "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in the value.")
+        "Parameter value failed to satisfy constraint: Parameter value can't nest another parameter. Do not use \"{{}}\" in the value."
+    )
     static let downgrade = invalid(
         "This parameter uses the advanced-parameter tier. You can't downgrade a parameter from the advanced-parameter tier to the "
             + "standard-parameter tier. If necessary, you can delete the advanced parameter and recreate it as a standard parameter. Be aware "
@@ -62,11 +67,16 @@ extension APIError {
     static let policiesInStandardTier = invalid(
         "You can't assign parameter policies to a standard-parameter tier. You must upgrade the parameter to use the advanced-parameter tier."
             + tierLink)
-    static let malformedPattern = APIError(.ssm("InvalidAllowedPatternException"), "The syntax of the allowedPattern parameter is invalid.")
+    static let malformedPattern = APIError(
+        .ssm("InvalidAllowedPatternException"), "The syntax of the allowedPattern parameter is invalid.")
     static let costlyPattern = APIError(
-        malformedPattern.code, "The allowedPattern parameter takes too long to match. Simplify it, for example by removing nested repetitions.")
+        malformedPattern.code,
+        "The allowedPattern parameter takes too long to match. Simplify it, for example by removing nested repetitions."
+    )
     static let parametersNeedUpgrade = APIError(
-        .unknownOperation, "Writing parameters works once every node of the cluster runs release 0.9 or later, and the upgrade is not held.")
+        .unknownOperation,
+        "Writing parameters works once every node of the cluster runs release 0.9 or later, and the upgrade is not held."
+    )
 
     static func tooLong(for tier: ParameterTier) -> APIError {
         switch tier {
@@ -75,7 +85,9 @@ extension APIError {
                 "Standard tier parameters support a maximum parameter value of 4096 characters. To create a larger parameter value, upgrade the "
                     + "parameter to use the advanced-parameter tier." + tierLink)
         case .advanced:
-            invalid("The specified parameter value is too large. Advanced-tier parameters support a maximum parameter value of 8192 characters.")
+            invalid(
+                "The specified parameter value is too large. Advanced-tier parameters support a maximum parameter value of 8192 characters."
+            )
         }
     }
 }
@@ -90,7 +102,8 @@ extension ParameterFailure: APIRefusal {
         case .alreadyExists:
             APIError(
                 .ssm("ParameterAlreadyExists"),
-                "The parameter already exists. To overwrite this value, set the overwrite option in the request to true.")
+                "The parameter already exists. To overwrite this value, set the overwrite option in the request to true."
+            )
         case .outdated: APIError(.ssm("TooManyUpdates"), nil)
         case .tierIsFull(let tier):
             APIError(
@@ -109,7 +122,8 @@ extension ParameterFailure: APIRefusal {
         case .tooManyLabels:
             APIError(
                 .ssm("ParameterVersionLabelLimitExceeded"),
-                "A parameter version can have maximum 10 labels.Move one or more labels to another version and try again.")
+                "A parameter version can have maximum 10 labels.Move one or more labels to another version and try again."
+            )
         case .tooManyTags: APIError(.ssm("TooManyTagsError"), nil)
         }
     }

@@ -27,9 +27,12 @@ extension Call {
     /// Proposes a command.
     ///
     /// - Returns: The command's answer, if it has one, or its ``ParameterFailure``. Other failures are thrown.
-    func propose(_ command: ParameterCommand, by view: AccountView? = nil) throws(APIError) -> Reply<Result<ParameterAnswer?, ParameterFailure>> {
+    func propose(_ command: ParameterCommand, by view: AccountView? = nil) throws(APIError) -> Reply<
+        Result<ParameterAnswer?, ParameterFailure>
+    > {
         // Add the resources before proposing, because the proposal carries the audit record.
-        state.audit?.add { fields in for id in command.parameters { fields.add(.resource, id.arn(in: services.scope)) } }
+        state.audit?.add { fields in for id in command.parameters { fields.add(.resource, id.arn(in: services.scope)) }
+        }
         return try (view ?? state).propose(.parameters(command)).recover { error in
             throw error as? StateFailure == .log(.needsUpgrade) ? APIError.parametersNeedUpgrade : error
         }.map { outcome throws(APIError) in
@@ -45,11 +48,15 @@ extension Call {
     // MARK: Pages
 
     /// Builds a page token that hides the cursor, since the cursor may name a parameter that the caller must not see.
-    func token(for cursor: String?, _ scope: [String]) -> String? { cursor.map { services.pageTokens.token(hiding: $0, pageScope(scope), now: now) } }
+    func token(for cursor: String?, _ scope: [String]) -> String? {
+        cursor.map { services.pageTokens.token(hiding: $0, pageScope(scope), now: now) }
+    }
 
     func cursor(in token: String?, _ scope: [String]) throws(APIError) -> String? {
         guard let token, !token.isEmpty else { return nil }
-        guard let cursor = try? services.pageTokens.hiddenCursor(in: token, pageScope(scope), now: now) else { throw .invalidToken(token) }
+        guard let cursor = try? services.pageTokens.hiddenCursor(in: token, pageScope(scope), now: now) else {
+            throw .invalidToken(token)
+        }
         return cursor
     }
 
@@ -60,7 +67,10 @@ extension Call {
         guard text != ParameterSettings.defaultKeyID else { return nil }
         do throws(APIError) {
             let name = try keyName(text)
-            let isDefault = if case .key(let id) = name { id.isParameterDefault } else { name.aliasName == ParameterDefaultKey.alias }
+            let isDefault =
+                if case .key(let id) = name { id.isParameterDefault } else {
+                    name.aliasName == ParameterDefaultKey.alias
+                }
             if name.account == account, isDefault || DefaultKey.isIdentified(by: text) { return nil }
             return name
         } catch {
@@ -72,12 +82,14 @@ extension Call {
     ///
     /// - Parameter generation: Nil selects the newest generation.
     func material(
-        of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String, _ rights: CallerRights
+        of name: KeyName, _ generation: KeyGeneration?, for action: Action, parameter arn: String,
+        _ rights: CallerRights
     ) throws(APIError) -> (key: LoadedKey, material: KeyMaterial) {
         func refusal(_ decision: Decision, on key: String) -> APIError {
             state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key)") }
             let message = decision.refusal(of: action, to: principal.arn, on: key) ?? ""
-            return APIError(.accessDenied, "\(message) \(KMS.messageSuffix(forError: "AccessDeniedException", in: requestID))")
+            return APIError(
+                .accessDenied, "\(message) \(KMS.messageSuffix(forError: "AccessDeniedException", in: requestID))")
         }
         // For a key in another account, errors must reveal neither which keys exist nor which key an alias points to.
         let foreignARN = name.account == account ? nil : name.arn(in: services.scope)
@@ -85,10 +97,12 @@ extension Call {
             if let foreignARN { throw refusal(.implicitlyDenied(lacking: .resource), on: foreignARN) }
             throw invalidKey(APIError(key: name.notFound(in: services.scope)))
         }
-        let use = KeyUse(through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
+        let use = KeyUse(
+            through: KeyUse.ViaService("ssm", in: region) { EncryptionContext(parameter: arn) }, alias: name.aliasName)
         let verdict = try KeyCheck(self, rights, key, use).decide(action)
         guard verdict.isAllowed else {
-            throw refusal(foreignARN == nil ? verdict.decision : .implicitlyDenied(lacking: .resource), on: foreignARN ?? key.arn)
+            throw refusal(
+                foreignARN == nil ? verdict.decision : .implicitlyDenied(lacking: .resource), on: foreignARN ?? key.arn)
         }
         do throws(APIError) { return (key, try key.material(generation)) } catch { throw invalidKey(error) }
     }
@@ -96,7 +110,8 @@ extension Call {
     /// Wraps a KMS error in Parameter Store's `InvalidKeyId`. Other errors are returned unchanged.
     private func invalidKey(_ error: APIError) -> APIError {
         guard let inner = error.code.name(in: "kms") else { return error }
-        return APIError(.ssm("InvalidKeyId"), "\(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
+        return APIError(
+            .ssm("InvalidKeyId"), "\(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
     }
 }
 

@@ -13,7 +13,9 @@ enum DeleteParameter: Operation {
         init(reading members: inout Members) { name = members.required("Name", ParameterShapes.name) }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try RequestedParameter(input.name, .name).id(call))
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.deleteParameters().map { deleted throws(APIError) in
@@ -40,7 +42,8 @@ enum DeleteParameters: Operation {
 
     static func resource(of input: Input, _ call: Call) -> Resource {
         let names = Set(input.names.compactMap(\.name)).sorted { $0.path < $1.path }
-        return names.isEmpty ? .any : .other(ParameterResource(names.map { ParameterID(account: call.account, name: $0) }))
+        return names.isEmpty
+            ? .any : .other(ParameterResource(names.map { ParameterID(account: call.account, name: $0) }))
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {

@@ -32,7 +32,11 @@ private enum GetParameterTarget: Sendable {
     }
 
     init(_ text: String) throws(APIError) {
-        if let secret = SecretParameter(text) { self = .secret(secret) } else { self = .parameter(try RequestedParameter(text, .withSelector)) }
+        if let secret = SecretParameter(text) {
+            self = .secret(secret)
+        } else {
+            self = .parameter(try RequestedParameter(text, .withSelector))
+        }
     }
 
     func key(_ call: Call) -> ResourceKey? {
@@ -51,7 +55,9 @@ private enum GetParameterTarget: Sendable {
 
     /// - Parameter text: The name as it was sent. If it is a plain name, the response echoes it with its surrounding
     ///   spaces.
-    func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil) throws(APIError) -> Found {
+    func read(for action: Action, decrypts: Bool, by reader: ParameterReader, sentAs text: String? = nil)
+        throws(APIError) -> Found
+    {
         switch self {
         case .secret(let secret): return .secret(try secret.read(for: action, decrypts: decrypts, by: reader))
         case .parameter(let requested):
@@ -65,7 +71,8 @@ private enum GetParameterTarget: Sendable {
             }
             let value = try reader.readValue(version, of: arn, decrypts: decrypts)
             let name = text.flatMap { $0.trimmingSpaces == requested.spelling ? $0 : nil } ?? requested.spelling
-            return .parameter(ParameterOutput(name: name, arn: arn, selector: requested.selector, version: version, value: value))
+            return .parameter(
+                ParameterOutput(name: name, arn: arn, selector: requested.selector, version: version, value: value))
         }
     }
 }
@@ -86,7 +93,8 @@ enum GetParameter: ReadOperation {
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         let target = try input.target.get()
-        guard case .parameter(let requested) = target, requested.name.begins(with: "aws"), requested.name.levelCount > 1 else { return try target.resource(call) }
+        guard case .parameter(let requested) = target, requested.name.begins(with: "aws"), requested.name.levelCount > 1
+        else { return try target.resource(call) }
         guard requested.name.path.hasPrefix("/aws/service/") else { throw .reservedName(requested.name) }
         throw APIError(.parameterNotFound, "Conclave has none of AWS's public parameters. Ask AWS for them.")
     }
@@ -94,7 +102,8 @@ enum GetParameter: ReadOperation {
     static func key(of input: Input, _ call: Call) -> ResourceKey? { try? input.target.get().key(call) }
 
     static func read(_ input: Input, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
-        let found = try input.target.get().read(for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, rights))
+        let found = try input.target.get().read(
+            for: .getParameter, decrypts: input.decrypts, by: ParameterReader(call, rights))
         var json = JSONWriter(capacity: found.capacityHint)
         json.beginObject()
         json.name("Parameter")
@@ -117,7 +126,8 @@ enum GetParameters: Operation {
         let decrypts: Bool
 
         init(reading members: inout Members) {
-            names = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax)).sorted().map { ($0, try? GetParameterTarget($0)) }
+            names = Set(members.required("Names", ParameterShapes.names).prefix(ParameterCommand.countMax)).sorted().map
+            { ($0, try? GetParameterTarget($0)) }
             decrypts = members.flag("WithDecryption")
         }
     }
@@ -146,7 +156,8 @@ enum GetParameters: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
         let keys = input.names.compactMap { $0.wanted?.key(call) }
         return try call.whenVisible(keys).flatMap { call throws(APIError) in
-            try call.services.authorizer.read(keys.first, call) { call, rights throws(APIError) in try read(input, by: ParameterReader(call, rights))
+            try call.services.authorizer.read(keys.first, call) { call, rights throws(APIError) in
+                try read(input, by: ParameterReader(call, rights))
             }
         }
     }
@@ -156,12 +167,15 @@ enum GetParameters: Operation {
         for (text, wanted) in input.names {
             do throws(APIError) {
                 guard let wanted else { throw .parameterNotFound }
-                output.found.append(try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
+                output.found.append(
+                    try wanted.read(for: .getParameters, decrypts: input.decrypts, by: reader, sentAs: text))
             } catch {
                 // For a parameter, a validation error at this point can only mean an ARN of another region. For a
                 // secret reference it has other causes.
                 let isForeignARN = if case .parameter? = wanted { error.code == .validation } else { false }
-                guard error.code == .parameterNotFound || error.code == .versionNotFound || isForeignARN else { throw error }
+                guard error.code == .parameterNotFound || error.code == .versionNotFound || isForeignARN else {
+                    throw error
+                }
                 output.invalid.append(text)
             }
         }

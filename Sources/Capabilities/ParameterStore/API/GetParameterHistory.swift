@@ -33,7 +33,9 @@ enum GetParameterHistory: ReadOperation {
         let id = try RequestedParameter(input.name, .nameOrARN).id(call)
         let arn = id.arn(in: call.services.scope)
         let (record, versions, scope) = try reader.query { txn in
-            guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else { throw APIError.parameterNotFound }
+            guard let record = try reader.find(id, arn, for: .getParameterHistory, in: txn) else {
+                throw APIError.parameterNotFound
+            }
             // The scope includes the parameter's number, so that a token is not valid for a later parameter with the
             // same name.
             let scope = [arn, String(record.number)]
@@ -45,7 +47,9 @@ enum GetParameterHistory: ReadOperation {
             return (record, versions, scope)
         }
         var entries: [(version: ParameterVersion, value: SecretBytes)] = []
-        for version in versions { entries.append((version, try reader.readValue(version, of: arn, decrypts: input.decrypts))) }
+        for version in versions {
+            entries.append((version, try reader.readValue(version, of: arn, decrypts: input.decrypts)))
+        }
         let last = versions.last.flatMap { $0.number < record.current.number ? String($0.number) : nil }
 
         var json = JSONWriter(capacity: entries.reduce(512) { $0 + 512 + $1.value.count })

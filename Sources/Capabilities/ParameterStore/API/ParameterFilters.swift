@@ -31,7 +31,9 @@ struct LegacyFilterInput: InputStructure {
 
     init(reading members: inout Members) {
         let key = members.required("Key", StringShape(oneOf: ["Name", "Type", "KeyId"]))
-        filter = FilterInput(key: key, option: key == "Name" ? "BeginsWith" : nil, values: members.required("Values", FilterInput.values))
+        filter = FilterInput(
+            key: key, option: key == "Name" ? "BeginsWith" : nil, values: members.required("Values", FilterInput.values)
+        )
     }
 }
 
@@ -90,7 +92,8 @@ struct ParameterFilters: Sendable {
             guard let key = Key(named: input.key), keys.contains(key) else {
                 let valid = keys.filter { $0 != .tag }.map(\.rawValue).joined(separator: ", ")
                 throw APIError(
-                    .ssm("InvalidFilterKey"), "The following filter key is not valid: \(input.key). Valid filter keys include: [\(valid)].")
+                    .ssm("InvalidFilterKey"),
+                    "The following filter key is not valid: \(input.key). Valid filter keys include: [\(valid)].")
             }
             guard seen.insert(input.key).inserted else {
                 throw APIError(
@@ -101,14 +104,20 @@ struct ParameterFilters: Sendable {
             guard let option = key.options.last(where: { $0.rawValue == input.option ?? $0.rawValue }) else {
                 let valid = key.options.filter { $0 != .contains }.map(\.rawValue).joined(separator: ", ")
                 throw APIError(
-                    .ssm("InvalidFilterOption"), "The following filter option is not valid: \(input.option ?? ""). Valid options include: [\(valid)]."
+                    .ssm("InvalidFilterOption"),
+                    "The following filter option is not valid: \(input.option ?? ""). Valid options include: [\(valid)]."
                 )
             }
             guard key == .tag || !input.values.isEmpty else {
-                throw APIError(.ssm("InvalidFilterValue"), "The following filter values are missing : null for filter key \(input.key).")
+                throw APIError(
+                    .ssm("InvalidFilterValue"),
+                    "The following filter values are missing : null for filter key \(input.key).")
             }
             let values = try input.values.map { value throws(APIError) in try Self.normalized(value, key, option) }
-            filters.append(Filter(key: key, option: option, values: values, tag: TagKey(String(input.key.unicodeScalars.dropFirst(4)))))
+            filters.append(
+                Filter(
+                    key: key, option: option, values: values, tag: TagKey(String(input.key.unicodeScalars.dropFirst(4)))
+                ))
         }
     }
 
@@ -121,11 +130,14 @@ struct ParameterFilters: Sendable {
             guard let path = ParameterPath(value) else { throw .malformedPath }
             return path.prefix
         case .type, .tier:
-            let names = key == .type ? ParameterType.allCases.map(\.name) : ParameterTier.allCases.map(\.name) + ["Intelligent-Tiering"]
+            let names =
+                key == .type
+                ? ParameterType.allCases.map(\.name) : ParameterTier.allCases.map(\.name) + ["Intelligent-Tiering"]
             guard option == .beginsWith && key == .tier || names.contains(value) else {
                 throw APIError(
                     .ssm("InvalidFilterValue"),
-                    "The following filter value is not valid: \(value). Valid values include: [\(names.joined(separator: ", "))].")
+                    "The following filter value is not valid: \(value). Valid values include: [\(names.joined(separator: ", "))]."
+                )
             }
             return value
         case .keyID, .dataType, .label, .tag: return value
@@ -135,10 +147,13 @@ struct ParameterFilters: Sendable {
     /// The range of the account's parameters that has to be scanned.
     var range: ParameterScan.Range {
         if let filter = filters.first(where: { $0.key == .name && $0.option != .contains }) {
-            return filter.option == .equals ? .names(filter.values.compactMap { try? ParameterName($0) }) : .startingWith(filter.values)
+            return filter.option == .equals
+                ? .names(filter.values.compactMap { try? ParameterName($0) }) : .startingWith(filter.values)
         }
         guard let filter = filters.first(where: { $0.key == .path }) else { return .startingWith(["/"]) }
-        if filter.option == .oneLevel, filter.values.count == 1, let path = ParameterPath(filter.values[0]) { return .oneLevel(path) }
+        if filter.option == .oneLevel, filter.values.count == 1, let path = ParameterPath(filter.values[0]) {
+            return .oneLevel(path)
+        }
         return .startingWith(filter.values)
     }
 
@@ -156,18 +171,23 @@ struct ParameterFilters: Sendable {
         filters.allSatisfy { filter in
             func matches(_ text: String?) -> Bool {
                 guard let text = text?.utf8 else { return false }
-                return filter.values.contains { filter.option == .beginsWith ? text.starts(with: $0.utf8) : text.elementsEqual($0.utf8) }
+                return filter.values.contains {
+                    filter.option == .beginsWith ? text.starts(with: $0.utf8) : text.elementsEqual($0.utf8)
+                }
             }
             let name = record.id.name
             switch filter.key {
             case .name where filter.option == .contains:
                 let text = name.displayName.lowercased()
-                return filter.values.contains { !$0.utf8.contains(0) && text.withCString { [part = $0] in strstr($0, part) != nil } }
+                return filter.values.contains {
+                    !$0.utf8.contains(0) && text.withCString { [part = $0] in strstr($0, part) != nil }
+                }
             case .name: return matches(name.path)
             case .path:
                 return filter.values.contains {
                     name.path.utf8.starts(with: $0.utf8)
-                        && (filter.option == .recursive || !name.path.utf8.dropFirst($0.utf8.count).contains(ParameterName.slash))
+                        && (filter.option == .recursive
+                            || !name.path.utf8.dropFirst($0.utf8.count).contains(ParameterName.slash))
                 }
             case .type: return matches(version.settings.type.name)
             case .keyID: return matches(version.settings.keyID)

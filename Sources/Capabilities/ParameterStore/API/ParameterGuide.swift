@@ -16,7 +16,8 @@ final class ParameterGuide: ResourceExplainer, DescribedResources {
 
     /// DescribeParameters reveals everything that a finding does, so its permission is the one required.
     func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
-        arn.hasPrefix(store.scope.parameterARN(account: call.account, "/")) ? ("ssm:\(DescribeParameters.name)", .any) : nil
+        arn.hasPrefix(store.scope.parameterARN(account: call.account, "/"))
+            ? ("ssm:\(DescribeParameters.name)", .any) : nil
     }
 
     func resource(named text: String, for action: Action, of account: AccountID) throws -> ResourceAccessDetails {
@@ -27,7 +28,8 @@ final class ParameterGuide: ResourceExplainer, DescribedResources {
         let arnPrefix = store.scope.parameterARN(account: account, "/")
         let given = String(text.trimmingPrefix("ssm:"))
         let arn = given.hasPrefix("arn:") ? given : arnPrefix + given.trimmingPrefix("/")
-        guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn) else {
+        guard let name = action == .getParametersByPath ? ResourceName(parameterPath: arn) : ResourceName(arn: arn)
+        else {
             throw OperatorError("'\(text)' is neither the name nor the ARN of a parameter")
         }
         var resource = ResourceAccessDetails(name: name, arn: arn, requestKeys: [.overwrite, .policies, .recursive])
@@ -40,12 +42,14 @@ final class ParameterGuide: ResourceExplainer, DescribedResources {
         }
         let path = "/" + arn.dropFirst(arnPrefix.count)
         if action == .getParametersByPath {
-            resource.note = "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
+            resource.note =
+                "The answer leaves out each parameter on which a policy denies this action, ssm:GetParameter or ssm:GetParameters."
         } else if let secret = SecretParameter(path) {
             resource.dependency = ("secretsmanager:GetSecretValue", secret.secretID)
         } else if let name = try? ParameterName(path), path.utf8.count <= ParameterName.byteCountMax {
             guard let record = try store.parameter(ParameterID(account: account, name: name)) else {
-                resource.note = "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
+                resource.note =
+                    "The account \(account) has no parameter '\(name.displayName)' now. One of that name may have tags that change the answer."
                 return resource
             }
             resource.conditions = record.tags.condition(ofParameter:)
@@ -60,9 +64,12 @@ final class ParameterGuide: ResourceExplainer, DescribedResources {
         guard let generation = version.value.generation else { return nil }
         let context = EncryptionContext(parameter: arn).pairs
         if [.getParameter, .getParameters, .getParameterHistory].contains(action) {
-            return ResourceAccessDetails.Key(name: generation.key.arn(in: store.scope), action: .decrypt, context: context, displayName: "the parameter's key")
+            return ResourceAccessDetails.Key(
+                name: generation.key.arn(in: store.scope), action: .decrypt, context: context,
+                displayName: "the parameter's key")
         }
         guard action.name == "ssm:\(PutParameter.name)", let name = version.settings.keyID else { return nil }
-        return ResourceAccessDetails.Key(name: name, action: version.settings.keyAction, context: context, displayName: "the parameter's key")
+        return ResourceAccessDetails.Key(
+            name: name, action: version.settings.keyAction, context: context, displayName: "the parameter's key")
     }
 }

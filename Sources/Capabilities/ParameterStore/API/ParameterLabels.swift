@@ -20,17 +20,25 @@ enum LabelParameterVersion: Operation {
     }
 
     static func isValid(_ label: String) -> Bool {
-        label.utf8.allSatisfy(ParameterName.characters.contains) && label.utf8.first.map(RequestedParameter.digits.contains) == false
+        label.utf8.allSatisfy(ParameterName.characters.contains)
+            && label.utf8.first.map(RequestedParameter.digits.contains) == false
             && !["aws", "ssm"].contains(label.prefix(3).lowercased())
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try RequestedParameter(input.name, .name).id(call))
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         let id = try RequestedParameter(input.name, .name).id(call)
         let labels = input.labels.distinct
-        return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map { result throws(APIError) in
-            guard case .labelled(let version, _, _)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
+        return try call.propose(.label(id, version: input.version, labels.filter(isValid))).map {
+            result throws(APIError) in
+            guard
+                case .labelled(let version, _, _)? = try result.mapError({
+                    $0.apiError(about: id.name, sentAs: input.name)
+                }).get()
+            else {
                 throw .internalFailure
             }
             return PlainOutput { json in
@@ -58,14 +66,19 @@ enum UnlabelParameterVersion: Operation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try RequestedParameter(input.name, .name).id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try RequestedParameter(input.name, .name).id(call))
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         let id = try RequestedParameter(input.name, .name).id(call)
         let labels = input.labels.distinct
         let valid = labels.filter(LabelParameterVersion.isValid)
         return try call.propose(.unlabel(id, version: input.version, valid)).map { result throws(APIError) in
-            guard case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) }).get() else {
+            guard
+                case .unlabelled(let flags)? = try result.mapError({ $0.apiError(about: id.name, sentAs: input.name) })
+                    .get()
+            else {
                 throw .internalFailure
             }
             let removed = zip(valid, flags).filter(\.1).map(\.0)
@@ -87,6 +100,7 @@ extension [String] {
 
 extension ParameterFailure {
     fileprivate func apiError(about name: ParameterName, sentAs text: String) -> APIError {
-        self == .notFound ? APIError(.parameterNotFound, "Parameter \(text.trimmingSpaces) not found.") : apiError(about: name)
+        self == .notFound
+            ? APIError(.parameterNotFound, "Parameter \(text.trimmingSpaces) not found.") : apiError(about: name)
     }
 }

@@ -41,14 +41,20 @@ enum GetParametersByPath: ReadOperation {
         let reader = ParameterReader(call, rights)
         try reader.requireListing(of: input.path, isRecursive: input.isRecursive)
         // AWS accepts filters on tags here, and ignores them.
-        let filters = try ParameterFilters(input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
+        let filters = try ParameterFilters(
+            input.filters.filter { ParameterFilters.Key(named: $0.key) != .tag }, keys: [.type, .keyID, .label])
         let scope = [path.prefix, String(input.isRecursive)] + input.filters.flatMap(\.tokenScope)
-        var walk = ParameterScan(of: call.account, after: try call.cursor(in: input.token, scope), budget: scanBudget, in: call.store)
+        var walk = ParameterScan(
+            of: call.account, after: try call.cursor(in: input.token, scope), budget: scanBudget, in: call.store)
         let (found, cursor) = try reader.query { txn in
-            try walk.page(of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn) {
+            try walk.page(
+                of: input.isRecursive ? .startingWith([path.prefix]) : .oneLevel(path), limit: input.limit, in: txn
+            ) {
                 record -> (id: ParameterID, version: ParameterVersion)? in
-                guard path.contains(record.id.name, isRecursive: input.isRecursive), let number = filters.version(in: record),
-                    let version = try call.store.version(number, of: record, in: txn), filters.matchesAll(version, of: record),
+                guard path.contains(record.id.name, isRecursive: input.isRecursive),
+                    let number = filters.version(in: record),
+                    let version = try call.store.version(number, of: record, in: txn),
+                    filters.matchesAll(version, of: record),
                     try !reader.isWithheld(record.id, tags: record.tags, isRecursive: input.isRecursive)
                 else { return nil }
                 return (record.id, version)
@@ -58,7 +64,8 @@ enum GetParametersByPath: ReadOperation {
         for (id, version) in found {
             let arn = id.arn(in: call.services.scope)
             let value = try reader.readValue(version, of: arn, decrypts: input.decrypts)
-            outputs.append(ParameterOutput(name: id.name.displayName, arn: arn, selector: nil, version: version, value: value))
+            outputs.append(
+                ParameterOutput(name: id.name.displayName, arn: arn, selector: nil, version: version, value: value))
         }
         var json = JSONWriter(capacity: outputs.reduce(1_024) { $0 + $1.capacityHint })
         json.object { json in
@@ -109,7 +116,9 @@ enum DescribeParameters: Operation {
         return try call.readOffloaded { store in
             var walk = ParameterScan(of: account, after: last, budget: scanBudget / filters.cost, in: store)
             return try store.environment.read { txn in
-                try walk.page(of: range, limit: input.limit, in: txn) { filters.matchesAll($0.current, of: $0) ? $0 : nil }
+                try walk.page(of: range, limit: input.limit, in: txn) {
+                    filters.matchesAll($0.current, of: $0) ? $0 : nil
+                }
             }
         }.map { records, cursor in
             PlainOutput { json in

@@ -37,11 +37,17 @@ extension ParameterPolicy {
             policies.append(ParameterPolicy(rule: try rule(entry, now: now)))
         }
         guard policies.count <= countMax else {
-            throw APIError(.ssm("PoliciesLimitExceededException"), "Number of policies attached to a parameter cannot exceed \(countMax)")
+            throw APIError(
+                .ssm("PoliciesLimitExceededException"),
+                "Number of policies attached to a parameter cannot exceed \(countMax)")
         }
         let expirationCount = policies.count { if case .expiration = $0.rule { true } else { false } }
-        guard expirationCount > 0 || !policies.contains(where: { if case .expirationNotification = $0.rule { true } else { false } }) else {
-            throw APIError(.ssm("IncompatiblePolicyException"), "Expiration notification policies are missing expiration policy")
+        guard
+            expirationCount > 0
+                || !policies.contains(where: { if case .expirationNotification = $0.rule { true } else { false } })
+        else {
+            throw APIError(
+                .ssm("IncompatiblePolicyException"), "Expiration notification policies are missing expiration policy")
         }
         guard expirationCount <= 1 else {
             throw APIError(.ssm("IncompatiblePolicyException"), "There can be only one expiration policy")
@@ -53,29 +59,44 @@ extension ParameterPolicy {
         let type = entry["Type"]?.text ?? "null"
         func invalid(_ message: String) -> APIError { APIError(.ssm("InvalidPolicyAttributeException"), message) }
         func attributes(_ names: String...) throws(APIError) -> JSONValue {
-            guard entry["Version"]?.text == "1.0" else { throw invalid("The Version of the policy \(type) must be \"1.0\".") }
-            guard let all = entry["Attributes"], case .object(let members) = all, members.map(\.name).sorted() == names.sorted() else {
-                throw invalid("The Attributes of the policy \(type) must be \(names.joined(separator: " and ")), and no others.")
+            guard entry["Version"]?.text == "1.0" else {
+                throw invalid("The Version of the policy \(type) must be \"1.0\".")
+            }
+            guard let all = entry["Attributes"], case .object(let members) = all,
+                members.map(\.name).sorted() == names.sorted()
+            else {
+                throw invalid(
+                    "The Attributes of the policy \(type) must be \(names.joined(separator: " and ")), and no others.")
             }
             return all
         }
         func period(_ name: String) throws(APIError) -> Period {
             let all = try attributes(name, "Unit")
-            guard let count = (all[name]?.text.flatMap { Int($0) } ?? all[name]?.integer(in: 1...999_999)), (1...999_999).contains(count) else {
+            guard let count = (all[name]?.text.flatMap { Int($0) } ?? all[name]?.integer(in: 1...999_999)),
+                (1...999_999).contains(count)
+            else {
                 throw invalid("The attribute \(name) of the policy \(type) must be a whole number from 1 to 999999.")
             }
-            guard let unit = Period.Unit.allCases.first(where: { $0.name.lowercased() == all["Unit"]?.text?.lowercased() }) else {
+            guard
+                let unit = Period.Unit.allCases.first(where: { $0.name.lowercased() == all["Unit"]?.text?.lowercased() }
+                )
+            else {
                 throw invalid("The attribute Unit of the policy \(type) must be Days or Hours.")
             }
             return Period(count: UInt32(count), unit: unit)
         }
         switch type {
         case "Expiration":
-            guard let text = try attributes("Timestamp")["Timestamp"]?.text, text.contains("T"), let time = PolicyDate.milliseconds(text) else {
-                throw invalid("The attribute Timestamp of the policy Expiration must be a time like 2030-12-31T12:00:00Z.")
+            guard let text = try attributes("Timestamp")["Timestamp"]?.text, text.contains("T"),
+                let time = PolicyDate.milliseconds(text)
+            else {
+                throw invalid(
+                    "The attribute Timestamp of the policy Expiration must be a time like 2030-12-31T12:00:00Z.")
             }
             // A typo in the year must not delete a parameter with all its versions.
-            guard time > now.millisecondsSince1970 else { throw invalid("The attribute Timestamp of the policy Expiration must be in the future.") }
+            guard time > now.millisecondsSince1970 else {
+                throw invalid("The attribute Timestamp of the policy Expiration must be in the future.")
+            }
             return .expiration(Timestamp(millisecondsSince1970: time))
         case "ExpirationNotification": return .expirationNotification(before: try period("Before"))
         case "NoChangeNotification": return .noChangeNotification(after: try period("After"))

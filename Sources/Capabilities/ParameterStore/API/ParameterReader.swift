@@ -14,9 +14,10 @@ struct ParameterReader {
     let call: Call
     let rights: CallerRights
 
-    init(_ call: Call, _ rights: CallerRights) { 
-    self.call = call
-    self.rights = rights }
+    init(_ call: Call, _ rights: CallerRights) {
+        self.call = call
+        self.rights = rights
+    }
 
     /// No policy can deny an account root access to its own parameters.
     private var isRoot: Bool { call.principal.hasRootKey }
@@ -24,14 +25,17 @@ struct ParameterReader {
     /// Runs a query on one snapshot of the state. An `APIError` that `body` throws is passed through unchanged.
     func query<Value>(_ body: (borrowing ReadTransaction) throws -> Value) throws(APIError) -> Value {
         try call.store.runQuery { store in
-            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError { return .failure(error) }
+            do { return Result<Value, APIError>.success(try store.environment.read(body)) } catch let error as APIError
+            { return .failure(error) }
         }.get()
     }
 
     // MARK: Authorization
 
     /// Returns the parameter after authorizing `action` on it, or nil if it does not exist.
-    func find(_ id: ParameterID, _ arn: String, for action: Action, in txn: borrowing ReadTransaction) throws -> ParameterRecord? {
+    func find(_ id: ParameterID, _ arn: String, for action: Action, in txn: borrowing ReadTransaction) throws
+        -> ParameterRecord?
+    {
         let record = try call.store.parameter(id, in: txn)
         let tags = record?.tags ?? []
         do throws(APIError) { try require(action, on: arn, tags: tags) } catch {
@@ -45,7 +49,10 @@ struct ParameterReader {
 
     func require(_ action: Action, on arn: String, tags: [Tag]) throws(APIError) {
         guard !isRoot else { return }
-        try rights.require(action, on: ResourceDescription(name: ResourceName(arn: arn), displayName: arn, conditions: tags.condition(ofParameter:)), call)
+        try rights.require(
+            action,
+            on: ResourceDescription(
+                name: ResourceName(arn: arn), displayName: arn, conditions: tags.condition(ofParameter:)), call)
     }
 
     /// - Parameter path: The path as the caller sent it. If it has a trailing slash, policies may name it with or
@@ -53,7 +60,9 @@ struct ParameterReader {
     func requireListing(of path: String, isRecursive: Bool) throws(APIError) {
         guard !isRoot else { return }
         let arn = call.services.scope.parameterARN(account: call.account, path)
-        let description = ResourceDescription(name: ResourceName(parameterPath: arn), displayName: arn) { $0 == .recursive ? .flag(isRecursive) : nil }
+        let description = ResourceDescription(name: ResourceName(parameterPath: arn), displayName: arn) {
+            $0 == .recursive ? .flag(isRecursive) : nil
+        }
         try rights.require(.getParametersByPath, on: description, call)
     }
 
@@ -61,19 +70,27 @@ struct ParameterReader {
     /// return the parameter.
     func isWithheld(_ id: ParameterID, tags: [Tag], isRecursive: Bool) throws(APIError) -> Bool {
         guard !isRoot else { return false }
-        let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) { $0 == .recursive ? .flag(isRecursive) : nil }
-        for action in [Action.getParametersByPath, .getParameter, .getParameters] where try check.isDenied(action) { return true }
+        let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) {
+            $0 == .recursive ? .flag(isRecursive) : nil
+        }
+        for action in [Action.getParametersByPath, .getParameter, .getParameters] where try check.isDenied(action) {
+            return true
+        }
         return false
     }
 
-    func isAllowed(_ action: Action, on arn: String, tags: [Tag]) -> Bool { (try? require(action, on: arn, tags: tags)) != nil }
+    func isAllowed(_ action: Action, on arn: String, tags: [Tag]) -> Bool {
+        (try? require(action, on: arn, tags: tags)) != nil
+    }
 
     /// Whether GetParameter, GetParameters or GetParametersByPath would return the parameter to the caller. KMS
     /// permissions are not checked, since reads without decryption need none.
     func canRead(_ id: ParameterID, tags: [Tag]) throws(APIError) -> Bool {
         let arn = id.arn(in: call.services.scope)
         let path = id.name.path
-        if isAllowed(.getParameter, on: arn, tags: tags) || isAllowed(.getParameters, on: arn, tags: tags) { return true }
+        if isAllowed(.getParameter, on: arn, tags: tags) || isAllowed(.getParameters, on: arn, tags: tags) {
+            return true
+        }
         let ancestors = path.indices.filter { path[$0] == "/" }.map { String(path[...$0]) }
         for (prefix, isRecursive) in ancestors.suffix(1).map({ ($0, false) }) + ancestors.map({ ($0, true) }) {
             guard (try? requireListing(of: prefix, isRecursive: isRecursive)) != nil else { continue }
@@ -88,10 +105,15 @@ struct ParameterReader {
     /// parameter.
     func readValue(_ version: ParameterVersion, of arn: String, decrypts: Bool) throws(APIError) -> SecretBytes {
         call.state.audit?.add { $0.add(.resource, arn) }
-        guard decrypts || version.settings.type != .secureString else { return SecretBytes(utf8: PageTokens.base64(version.value.ciphertext)) }
+        guard decrypts || version.settings.type != .secureString else {
+            return SecretBytes(utf8: PageTokens.base64(version.value.ciphertext))
+        }
         let generation = version.value.generation
         var material: KeyMaterial?
-        if let generation { material = try call.material(of: .key(generation.key), generation, for: .decrypt, parameter: arn, rights).material }
+        if let generation {
+            material = try call.material(of: .key(generation.key), generation, for: .decrypt, parameter: arn, rights)
+                .material
+        }
         let plaintext = try call.store.runQuery { try version.plaintext(of: arn, under: material, $0.keyring) }
         call.state.audit?.add { fields in
             fields.add(.versionRead, String(version.number))
@@ -104,6 +126,10 @@ struct ParameterReader {
 
 extension ResourceName {
     init?(parameterPath arn: String) {
-        if arn.hasSuffix("/") { self.init(arn: String(arn.dropLast()), optionalSuffix: "/") } else { self.init(arn: arn) }
+        if arn.hasSuffix("/") {
+            self.init(arn: String(arn.dropLast()), optionalSuffix: "/")
+        } else {
+            self.init(arn: arn)
+        }
     }
 }

@@ -15,9 +15,10 @@ final class ParameterResource: CapabilityResource {
     private let tags: [Tag]
     private let didPolicyReadTags = Atomic(false)
 
-    init(_ ids: [ParameterID], tags: [Tag] = []) { 
-    self.ids = ids
-    self.tags = tags }
+    init(_ ids: [ParameterID], tags: [Tag] = []) {
+        self.ids = ids
+        self.tags = tags
+    }
 
     /// A parameter has no resource policy, and ``RequestedParameter/id(_:)`` rejects parameters of other accounts.
     func canRestrictRoot(_ call: Call) -> Bool { false }
@@ -43,7 +44,9 @@ final class ParameterResource: CapabilityResource {
             for (index, id) in ids.enumerated() {
                 // A caller that would also be denied for a missing parameter gets that error, so the message does not
                 // reveal that the parameter exists.
-                if let error = refusal(of: ParameterResource([id], tags: tagLists[index])) { throw refusals[index] ?? error }
+                if let error = refusal(of: ParameterResource([id], tags: tagLists[index])) {
+                    throw refusals[index] ?? error
+                }
             }
             var call = call
             call.state.permit?.resourceFingerprint = Digest(tagsOfParameters: tagLists)
@@ -51,7 +54,9 @@ final class ParameterResource: CapabilityResource {
         }
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
+    {
         guard let arn = ids.first?.arn(in: call.services.scope) else { throw .internalFailure }
         return ResourceDescription(name: ResourceName(arn: arn), displayName: arn) { [self] key in
             guard key.parameterTag != nil else { return input(key) }
@@ -97,6 +102,8 @@ extension ConditionKey {
 
 extension [Tag] {
     func condition(ofParameter key: ConditionKey) -> ContextValue? {
-        key.parameterTag.flatMap { name in ContextValue(tagValues: filter { $0.key.rawValue.lowercased() == name }.map(\.value)) }
+        key.parameterTag.flatMap { name in
+            ContextValue(tagValues: filter { $0.key.rawValue.lowercased() == name }.map(\.value))
+        }
     }
 }

@@ -6,8 +6,10 @@ extension Service {
     package static let parameterStore = Service(
         name: "ssm", format: .json(targetPrefix: "AmazonSSM."),
         operations: [
-            GetParameter.self, GetParameters.self, GetParametersByPath.self, GetParameterHistory.self, DescribeParameters.self, PutParameter.self,
-            DeleteParameter.self, DeleteParameters.self, LabelParameterVersion.self, UnlabelParameterVersion.self, AddTagsToResource.self,
+            GetParameter.self, GetParameters.self, GetParametersByPath.self, GetParameterHistory.self,
+            DescribeParameters.self, PutParameter.self,
+            DeleteParameter.self, DeleteParameters.self, LabelParameterVersion.self, UnlabelParameterVersion.self,
+            AddTagsToResource.self,
             RemoveTagsFromResource.self, ListTagsForResource.self,
         ], writes: .optimistic,
         recorded: RecordedParameters(

@@ -24,7 +24,8 @@ struct ParameterTagInput: InputStructure {
     private static let pattern = ShapePattern(#"^([\p{L}\p{Z}\p{N}_.:/=+\-@]*)$"#) { bytes in
         String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { scalar in
             switch scalar.properties.generalCategory {
-            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .spaceSeparator, .lineSeparator,
+            case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .spaceSeparator,
+                .lineSeparator,
                 .paragraphSeparator, .decimalNumber, .letterNumber, .otherNumber:
                 true
             default: "_.:/=+-@".unicodeScalars.contains(scalar)
@@ -34,7 +35,9 @@ struct ParameterTagInput: InputStructure {
 
     let tag: Tag
 
-    init(reading members: inout Members) { tag = Tag(key: TagKey(members.required("Key", Self.key)), value: members.required("Value", ValueShape())) }
+    init(reading members: inout Members) {
+        tag = Tag(key: TagKey(members.required("Key", Self.key)), value: members.required("Value", ValueShape()))
+    }
 }
 
 extension [ParameterTagInput] {
@@ -49,7 +52,8 @@ extension [ParameterTagInput] {
     /// Policies are evaluated against the tags that will be stored.
     func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
-        case .known(.tagKeys), .requestTag: effective.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
+        case .known(.tagKeys), .requestTag:
+            effective.map { TagInput(key: $0.key.rawValue, value: $0.value) }.condition(key)
         default: nil
         }
     }
@@ -71,7 +75,8 @@ private func refuseSystemTags(_ keys: [String]) throws(APIError) {
 /// The resource that the three tagging operations act on.
 struct TaggedResource: InputStructure {
     private static let types = StringShape(oneOf: [
-        "Document", "ManagedInstance", "MaintenanceWindow", "Parameter", "PatchBaseline", "OpsItem", "OpsMetadata", "Automation", "Association",
+        "Document", "ManagedInstance", "MaintenanceWindow", "Parameter", "PatchBaseline", "OpsItem", "OpsMetadata",
+        "Automation", "Association",
         "CloudConnector",
     ])
 
@@ -107,7 +112,9 @@ enum AddTagsToResource: Operation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try input.resource.id(call)) }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try input.resource.id(call))
+    }
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
@@ -132,8 +139,12 @@ enum RemoveTagsFromResource: Operation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try input.resource.id(call)) }
-    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { key == .known(.tagKeys) ? .texts(input.keys) : nil }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try input.resource.id(call))
+    }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        key == .known(.tagKeys) ? .texts(input.keys) : nil
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try refuseSystemTags(input.keys)
@@ -144,13 +155,17 @@ enum RemoveTagsFromResource: Operation {
 enum ListTagsForResource: ReadOperation {
     static let name = "ListTagsForResource"
 
-    static func resource(of input: TaggedResource, _ call: Call) throws(APIError) -> Resource { .parameter(try input.id(call)) }
+    static func resource(of input: TaggedResource, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try input.id(call))
+    }
     static func key(of input: TaggedResource, _ call: Call) -> ResourceKey? { call.parameters.first?.resource }
 
     static func read(_ input: TaggedResource, _ call: Call, _ rights: CallerRights) throws(APIError) -> ByteBuffer {
         let reader = ParameterReader(call, rights)
         let id = try input.id(call)
-        let record = try reader.query { txn in try reader.find(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn) }
+        let record = try reader.query { txn in
+            try reader.find(id, id.arn(in: call.services.scope), for: .listTagsForResource, in: txn)
+        }
         guard let tags = record?.tags else { throw .invalidResourceID }
         return PlainOutput { $0.member("TagList", tags) }.encoded
     }
@@ -163,7 +178,9 @@ extension Call {
 
     fileprivate func retag(_ command: ParameterCommand) throws(APIError) -> Reply<NoOutput> {
         try propose(command).map { result throws(APIError) in
-            if case .failure(let failure) = result { throw failure == .notFound ? .invalidResourceID : failure.apiError }
+            if case .failure(let failure) = result {
+                throw failure == .notFound ? .invalidResourceID : failure.apiError
+            }
             return NoOutput()
         }
     }

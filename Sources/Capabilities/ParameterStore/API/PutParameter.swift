@@ -24,7 +24,8 @@ enum PutParameter: Operation {
         private static let type = StringShape(oneOf: ["SecureString", "StringList", "String"])
         private static let tier = StringShape(oneOf: ["Standard", "Advanced", "Intelligent-Tiering"])
         private static let keyID = StringShape(
-            1...256, pattern: ShapePattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
+            1...256,
+            pattern: ShapePattern("^([a-zA-Z0-9:/_-]+)$", of: CharacterSet128(CharacterSet128.alphanumerics + ":/_-")))
 
         let name: String
         let description: String?
@@ -63,8 +64,12 @@ enum PutParameter: Operation {
         }
     }
 
-    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource { .parameter(try ParameterID(new: input.name, call)) }
-    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.tags.isEmpty ? [] : [RequiredPermission("ssm:AddTagsToResource")] }
+    static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
+        .parameter(try ParameterID(new: input.name, call))
+    }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        input.tags.isEmpty ? [] : [RequiredPermission("ssm:AddTagsToResource")]
+    }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
         switch key {
@@ -83,12 +88,17 @@ enum PutParameter: Operation {
         return try attempt(request, call, attemptsLeft: attemptsMax)
     }
 
-    private static func attempt(_ request: PutRequest, _ call: Call, attemptsLeft: Int) throws(APIError) -> Reply<Output> {
-        let isCurrent = attemptsLeft < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
+    private static func attempt(_ request: PutRequest, _ call: Call, attemptsLeft: Int) throws(APIError) -> Reply<
+        Output
+    > {
+        let isCurrent =
+            attemptsLeft < attemptsMax || call.state.isCurrent && call.services.state.applier.isEverythingVisible
         @Sendable func retry() throws(APIError) -> Reply<Output> {
             // Intelligent-Tiering depends on the account's counts, which a write to any of its parameters can change.
             let settled =
-                if request.tier == .intelligent { try call.current().flatMap { call throws(APIError) in try call.read { _ in call } } } else {
+                if request.tier == .intelligent {
+                    try call.current().flatMap { call throws(APIError) in try call.read { _ in call } }
+                } else {
                     try call.whenVisible([request.id.resource])
                 }
             return try settled.flatMap { call throws(APIError) in
@@ -97,7 +107,8 @@ enum PutParameter: Operation {
         }
         // The permit does not cover the check for a Deny on deletion, so that check needs the latest state.
         guard isCurrent || !request.setsExpiration else { return try retry() }
-        return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap { prepared throws(APIError) in
+        return try Reply.result { () throws(APIError) in try prepare(request, call) }.flatMap {
+            prepared throws(APIError) in
             guard isCurrent || (try? prepared.get()) != nil else { return try retry() }
             let (put, key) = try prepared.get()
             return try call.propose(.put(put), by: call.state.relying(on: key)).flatMap { result throws(APIError) in
@@ -107,7 +118,8 @@ enum PutParameter: Operation {
                     if let key { call.record(key: .key(key.id)) }
                     return .now(Output(version: version, tier: put.settings.tier))
                 case .failure(let failure):
-                    let isOutdated = failure == .outdated || failure == .tierIsFull(.standard) && request.tier == .intelligent
+                    let isOutdated =
+                        failure == .outdated || failure == .tierIsFull(.standard) && request.tier == .intelligent
                     guard isOutdated, attemptsLeft > 1 else { throw failure.apiError(about: request.id.name) }
                     return try retry()
                 }
@@ -116,23 +128,36 @@ enum PutParameter: Operation {
     }
 
     /// Validates the value against its new settings, and encrypts it.
-    private static func prepare(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<(ParameterCommand.Put, LoadedKey?)> {
+    private static func prepare(_ request: PutRequest, _ call: Call) throws(APIError) -> Reply<
+        (ParameterCommand.Put, LoadedKey?)
+    > {
         let rights = try call.services.authorizer.rights(of: call)
         let (found, counts) = try call.store.runQuery { store in
             try store.environment.read { txn in
-                let counts = request.tier == .intelligent ? try store.parameterCounts(of: call.account, in: txn) : ParameterCounts()
+                let counts =
+                    request.tier == .intelligent
+                    ? try store.parameterCounts(of: call.account, in: txn) : ParameterCounts()
                 return (try store.parameter(request.id, in: txn), counts)
             }
         }
         // The tags changed after the call was authorized. An error from here on could reveal a parameter that the
         // caller may no longer access.
-        if let known = call.state.permit?.resourceFingerprint, known != Digest(tagsOfParameters: [found?.tags ?? []]) { throw .accessChanged }
+        if let known = call.state.permit?.resourceFingerprint, known != Digest(tagsOfParameters: [found?.tags ?? []]) {
+            throw .accessChanged
+        }
         let previous = found?.current.settings
         let settings = try request.settings(after: previous, counts)
-        if request.setsExpiration { try requireNoDenyOfDeletion(request.id, tags: found?.tags ?? request.tags, rights, call) }
-        let isSameList = settings.type == .stringList && previous?.type == .stringList && previous?.allowedPattern == settings.allowedPattern
+        if request.setsExpiration {
+            try requireNoDenyOfDeletion(request.id, tags: found?.tags ?? request.tags, rights, call)
+        }
+        let isSameList =
+            settings.type == .stringList && previous?.type == .stringList
+            && previous?.allowedPattern == settings.allowedPattern
         @Sendable func check() throws {
-            let list = isSameList ? try found?.current.plaintext(of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
+            let list =
+                isSameList
+                ? try found?.current.plaintext(
+                    of: request.id.arn(in: call.services.scope), under: nil, call.store.keyring) : nil
             try settings.check(request.input.value, previousList: list)
         }
         let checked = settings.needsValueCheck ? try call.offload(check) : .now(())
@@ -144,18 +169,24 @@ enum PutParameter: Operation {
             }
             let put = ParameterCommand.Put(
                 id: request.id, overwrites: request.input.overwrites, previousSettings: previous, settings: settings,
-                value: ParameterValue(encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
-                author: call.principal.arn, description: request.input.description, policies: request.policies, tags: request.tags)
+                value: ParameterValue(
+                    encrypting: request.input.value, for: arn, at: call.now, under: key?.material, call.store.keyring),
+                author: call.principal.arn, description: request.input.description, policies: request.policies,
+                tags: request.tags)
             return (put, key?.key)
         }
     }
 
     /// An Expiration policy deletes the parameter with all its versions. AWS requires no delete permission for that, so
     /// only an explicit Deny is enforced.
-    private static func requireNoDenyOfDeletion(_ id: ParameterID, tags: [Tag], _ rights: CallerRights, _ call: Call) throws(APIError) {
+    private static func requireNoDenyOfDeletion(_ id: ParameterID, tags: [Tag], _ rights: CallerRights, _ call: Call)
+        throws(APIError)
+    {
         let check = try AccessCheck(call, rights, on: .other(ParameterResource([id], tags: tags))) { _ in nil }
         for action in [Action("ssm:DeleteParameter"), Action("ssm:DeleteParameters")] where try check.isDenied(action) {
-            throw APIError(.accessDenied, "\(try check.refusal(of: action) ?? ""). An Expiration policy would delete the parameter.")
+            throw APIError(
+                .accessDenied,
+                "\(try check.refusal(of: action) ?? ""). An Expiration policy would delete the parameter.")
         }
     }
 }

@@ -24,7 +24,8 @@ struct PutRequest: Sendable {
         self.input = input
         self.id = id
         type = ParameterType.allCases.first { $0.name == input.type }
-        tier = input.tier.map { name in ParameterTier.allCases.first { $0.name == name }.map(Tier.fixed) ?? .intelligent }
+        tier = input.tier.map { name in ParameterTier.allCases.first { $0.name == name }.map(Tier.fixed) ?? .intelligent
+        }
         guard input.keyID == nil || type ?? .secureString == .secureString else { throw .keyWithoutSecureString }
         guard input.tags.isEmpty || !input.overwrites else { throw .tagsWithOverwrite }
         tags = try input.tags.validated()
@@ -33,7 +34,8 @@ struct PutRequest: Sendable {
         let dataTypeName = input.dataType ?? ""
         dataType = dataTypeName.isEmpty ? nil : DataType.allCases.first { $0.name == dataTypeName }
         guard dataType != nil || dataTypeName.isEmpty else {
-            throw .invalid("The following data type is not supported: \(dataTypeName) (Data type names are all lowercase.)")
+            throw .invalid(
+                "The following data type is not supported: \(dataTypeName) (Data type names are all lowercase.)")
         }
         characterCount = input.value.withUnsafeBytes { $0.count { $0 & 0xC0 != 0x80 } }
         guard !input.value.withUnsafeBytes(Self.nestsParameter) else { throw .nestedParameter }
@@ -60,7 +62,9 @@ struct PutRequest: Sendable {
     /// - Parameter previous: Nil if the parameter does not exist.
     func settings(after previous: ParameterSettings?, _ counts: ParameterCounts) throws(APIError) -> ParameterSettings {
         guard previous == nil || input.overwrites else { throw ParameterFailure.alreadyExists.apiError }
-        guard let type = type ?? previous?.type else { throw .invalid("A parameter type is required when you create a parameter.") }
+        guard let type = type ?? previous?.type else {
+            throw .invalid("A parameter type is required when you create a parameter.")
+        }
         guard input.keyID == nil || type == .secureString else { throw .keyWithoutSecureString }
 
         let hasPolicies = policies?.isEmpty == false
@@ -78,9 +82,11 @@ struct PutRequest: Sendable {
 
         let pattern = input.allowedPattern ?? previous?.allowedPattern
         let settings = ParameterSettings(
-            type: type, tier: chosen, keyID: type == .secureString ? input.keyID ?? previous?.keyID ?? ParameterSettings.defaultKeyID : nil,
+            type: type, tier: chosen,
+            keyID: type == .secureString ? input.keyID ?? previous?.keyID ?? ParameterSettings.defaultKeyID : nil,
             allowedPattern: pattern == "" ? nil : pattern, dataType: dataType ?? previous?.dataType ?? .text)
-        if let needed: ParameterType = settings.dataType == .image ? .string : settings.dataType == .integration ? .secureString : nil, type != needed
+        if let needed: ParameterType = settings.dataType == .image
+            ? .string : settings.dataType == .integration ? .secureString : nil, type != needed
         {
             throw .invalid("The data type \(settings.dataType.name) needs the parameter type \(needed.name).")
         }
@@ -103,14 +109,17 @@ extension ParameterSettings {
                 value.withUnsafeBytes { JavaPattern(allowedPattern)?.match(on: $0, isList: isList) } ?? .malformed
             }
             var result = verdict(on: value, isList: type == .stringList)
-            if result == .differs, let previousList, verdict(on: previousList, isList: true) == .differs { result = verdict(on: value, isList: false) }
+            if result == .differs, let previousList, verdict(on: previousList, isList: true) == .differs {
+                result = verdict(on: value, isList: false)
+            }
             switch result {
             case .matches: break
             case .malformed: throw .malformedPattern
             case .tooCostly: throw .costlyPattern
             case .differs:
                 throw APIError(
-                    .ssm("ParameterPatternMismatchException"), "Parameter value, cannot be validated against allowedPattern: \(allowedPattern)")
+                    .ssm("ParameterPatternMismatchException"),
+                    "Parameter value, cannot be validated against allowedPattern: \(allowedPattern)")
             }
         }
         guard dataType.accepts(value, isList: type == .stringList) else {

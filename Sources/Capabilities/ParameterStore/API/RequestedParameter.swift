@@ -22,9 +22,12 @@ struct RequestedParameter: Sendable {
     init(_ input: String, _ form: Form) throws(APIError) {
         var text = input.trimmingSpaces
         var (arn, selector): ((text: String, partition: String, region: String, account: String)?, String?)
-        if form != .name, text.utf8.starts(with: "arn:".utf8), case let fields = text.fields(max: 6), fields.count == 6 {
+        if form != .name, text.utf8.starts(with: "arn:".utf8), case let fields = text.fields(max: 6), fields.count == 6
+        {
             guard fields[2] == "ssm" else { throw .invalid("Incorrect service in: \(text)") }
-            guard fields[5].hasPrefix("parameter/") else { throw .invalid("Incorrect resource type \(fields[5].prefix { $0 != "/" }) in: \(text)") }
+            guard fields[5].hasPrefix("parameter/") else {
+                throw .invalid("Incorrect resource type \(fields[5].prefix { $0 != "/" }) in: \(text)")
+            }
             arn = (text, fields[1], fields[3], fields[4])
             text = String(fields[5].dropFirst("parameter".count))
         }
@@ -44,7 +47,9 @@ struct RequestedParameter: Sendable {
     /// - Throws: If the ARN names another region or account. Parameters cannot be shared.
     func id(_ call: Call) throws(APIError) -> ParameterID {
         guard let arn else { return ParameterID(account: call.account, name: name) }
-        guard arn.partition == call.services.scope.partition else { throw .invalid("Incorrect partition in: \(arn.text)") }
+        guard arn.partition == call.services.scope.partition else {
+            throw .invalid("Incorrect partition in: \(arn.text)")
+        }
         guard arn.region == call.services.scope.region else { throw .invalid("Incorrect region in: \(arn.text)") }
         guard let account = AccountID(arn.account) else { throw .invalid("Incorrect account in: \(arn.text)") }
         guard account == call.account else {
@@ -59,10 +64,14 @@ struct RequestedParameter: Sendable {
     func version(in record: ParameterRecord) throws(APIError) -> Int64 {
         guard let selector else { return record.current.number }
         guard selector.utf8.allSatisfy(Self.digits.contains) else {
-            guard let version = record.version(labelled: selector) else { throw .labelNotFound(selector, of: name.displayName) }
+            guard let version = record.version(labelled: selector) else {
+                throw .labelNotFound(selector, of: name.displayName)
+            }
             return version
         }
-        guard let version = Int64(selector), record.versions.contains(version) else { throw .versionNotFound(selector, of: name.displayName) }
+        guard let version = Int64(selector), record.versions.contains(version) else {
+            throw .versionNotFound(selector, of: name.displayName)
+        }
         return version
     }
 
@@ -93,14 +102,20 @@ extension ParameterID {
             throw APIError(.ssm("HierarchyLevelLimitExceededException"), "Depth of the tree cannot exceed 15")
         }
         // Only a name longer than half the limit can make the ARN too long, so shorter names skip building it.
-        if name.path.utf8.count > Self.arnCharactersMax / 2, case let arn = arn(in: call.services.scope), arn.utf8.count > Self.arnCharactersMax {
-            throw APIError(.accessDenied, "User: \(call.principal.arn) is not authorized to perform: ssm:PutParameter on resource: \(arn)")
+        if name.path.utf8.count > Self.arnCharactersMax / 2, case let arn = arn(in: call.services.scope),
+            arn.utf8.count > Self.arnCharactersMax
+        {
+            throw APIError(
+                .accessDenied,
+                "User: \(call.principal.arn) is not authorized to perform: ssm:PutParameter on resource: \(arn)")
         }
     }
 
     /// Parses the name or ARN in a watch request. Returns nil if it cannot be a parameter of the caller's account.
     package init?(watched text: String, _ call: Call) {
-        guard let id = try? RequestedParameter(text, .nameOrARN).id(call), !id.name.begins(with: "aws") else { return nil }
+        guard let id = try? RequestedParameter(text, .nameOrARN).id(call), !id.name.begins(with: "aws") else {
+            return nil
+        }
         self = id
     }
 }
@@ -114,6 +129,8 @@ extension String {
 
     /// Splits at colons into at most `count` fields. The last field holds the remainder.
     fileprivate func fields(max count: Int) -> [String] {
-        utf8.split(separator: UInt8(ascii: ":"), maxSplits: count - 1, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) }
+        utf8.split(separator: UInt8(ascii: ":"), maxSplits: count - 1, omittingEmptySubsequences: false).map {
+            String(decoding: $0, as: UTF8.self)
+        }
     }
 }

@@ -9,7 +9,8 @@ internal import State
 extension Service {
     /// This capability's part of the service `conclave`.
     static let parameterSearch = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self], writes: .afterBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchParameters.self],
+        writes: .afterBarrier,
         recorded: RecordedParameters("Folders MaxResults Prefix"), secretMembers: [], components: secretComponents)
 }
 
@@ -42,14 +43,19 @@ enum SearchParameters: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
-    static func isUnprivileged(_ record: AuditFields) -> Bool { !record.all(.detail).contains { $0.hasPrefix(foundDetail) } }
+    static func isUnprivileged(_ record: AuditFields) -> Bool {
+        !record.all(.detail).contains { $0.hasPrefix(foundDetail) }
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         let scope = call.pageScope([input.prefix, input.text, String(input.groupsByFolder)])
         let tokens = call.services.pageTokens
-        let cursor = try input.token.map { token throws(APIError) in try tokens.hiddenCursor(in: token, scope, now: call.now) }
+        let cursor = try input.token.map { token throws(APIError) in
+            try tokens.hiddenCursor(in: token, scope, now: call.now)
+        }
         let search = ParameterSearch(
-            in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder, limit: input.limit, from: cursor)
+            in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder,
+            limit: input.limit, from: cursor)
         return try call.current().flatMap { call throws(APIError) in
             try call.read { _ in () }.flatMap { _ throws(APIError) in try finish(search, call) }
         }.map { page, entries in
@@ -69,24 +75,34 @@ enum SearchParameters: Operation {
     }
 
     /// Runs the search to completion off the event loop, in steps so that other calls can run in between.
-    private static func finish(_ search: ParameterSearch, _ call: Call) throws(APIError) -> Reply<(ParameterSearch, [PlainOutput])> {
-        try call.offload(holding: search.byteCount) { try advance(search, call) }.flatMap { search, entries throws(APIError) in
+    private static func finish(_ search: ParameterSearch, _ call: Call) throws(APIError) -> Reply<
+        (ParameterSearch, [PlainOutput])
+    > {
+        try call.offload(holding: search.byteCount) { try advance(search, call) }.flatMap {
+            search, entries throws(APIError) in
             search.isDone ? .now((search, entries)) : try finish(search, call)
         }
     }
 
     /// Runs one step. The step is discarded if the caller's permissions change meanwhile, since its results may be
     /// newer than the permissions that were checked.
-    private static func advance(_ before: ParameterSearch, _ call: Call) throws(APIError) -> (ParameterSearch, [PlainOutput]) {
+    private static func advance(_ before: ParameterSearch, _ call: Call) throws(APIError) -> (
+        ParameterSearch, [PlainOutput]
+    ) {
         try call.services.authorizer.withStableRights(of: call) { rights throws(APIError) in
             let reader = ParameterReader(call, rights)
             let check = try AccessCheck(call, rights, on: .any) { _ in nil }
             // A caller that is explicitly denied listing parameters must not be able to list them this way either.
-            for action in [Action("conclave:\(name)"), .describeParameters] where try check.isDenied(action) { try check.require(action) }
+            for action in [Action("conclave:\(name)"), .describeParameters] where try check.isDenied(action) {
+                try check.require(action)
+            }
             let canDescribe = try check.isAllowed(.describeParameters)
             let reach = canDescribe ? [[]] : rights.parameterReach
             var search = before
-            try call.store.runQuery { try search.step(within: reach, of: $0, where: canDescribe ? nil : { try reader.canRead($0.id, tags: $0.tags) }) }
+            try call.store.runQuery {
+                try search.step(
+                    within: reach, of: $0, where: canDescribe ? nil : { try reader.canRead($0.id, tags: $0.tags) })
+            }
             return (search, search.isDone ? search.records.map { entry(of: $0, reader, canDescribe: canDescribe) } : [])
         }
     }
@@ -121,5 +137,7 @@ enum SearchParameters: Operation {
 
 extension ParameterSearch {
     /// The approximate memory held by the records found so far, including their values.
-    fileprivate var byteCount: Int { records.reduce(0) { $0 + 4_096 + $1.current.settings.tier.charactersMax + 512 * $1.tags.count } }
+    fileprivate var byteCount: Int {
+        records.reduce(0) { $0 + 4_096 + $1.current.settings.tier.charactersMax + 512 * $1.tags.count }
+    }
 }

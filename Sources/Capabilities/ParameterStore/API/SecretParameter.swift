@@ -36,10 +36,16 @@ struct SecretParameter: Sendable {
     func key(_ call: Call) -> ResourceKey? { call.key(ofSecret: secretID) }
 
     /// Reads the value. The caller must be allowed to read both the parameter and the secret.
-    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> SecretParameterOutput {
+    func read(for action: Action, decrypts: Bool, by reader: ParameterReader) throws(APIError) -> SecretParameterOutput
+    {
         try reader.require(action, on: arn(reader.call), tags: [])
-        guard decrypts else { throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.") }
-        do throws(APIError) { return SecretParameterOutput(self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights)) } catch {
+        guard decrypts else {
+            throw .invalid("WithDecryption flag must be True for retrieving a Secret Manager secret.")
+        }
+        do throws(APIError) {
+            return SecretParameterOutput(
+                self, try reader.call.value(ofSecret: secretID, versionSelector, reader.rights))
+        } catch {
             throw parameterError(error)
         }
     }
@@ -125,6 +131,7 @@ enum JavaDate {
         let words = text.split(separator: " ")
         let hour = Int(words[4].prefix(2)) ?? 0
         let rest = words[4].dropFirst(2)
-        return "\(words[2]) \(Int(words[1]) ?? 0), \(words[3]), \(hour % 12 == 0 ? 12 : hour % 12)\(rest) \(hour < 12 ? "AM" : "PM")"
+        return
+            "\(words[2]) \(Int(words[1]) ?? 0), \(words[3]), \(hour % 12 == 0 ? 12 : hour % 12)\(rest) \(hour < 12 ? "AM" : "PM")"
     }
 }

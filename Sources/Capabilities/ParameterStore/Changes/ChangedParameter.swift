@@ -59,7 +59,8 @@ extension ChangedParameter {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return ChangedParameter(
-                index: try reader.number(), changedAt: try reader.timestamp(), id: try reader.parameterID(), tags: try reader.parameterTags(),
+                index: try reader.number(), changedAt: try reader.timestamp(), id: try reader.parameterID(),
+                tags: try reader.parameterTags(),
                 state: nil)
         }
     }
@@ -72,16 +73,21 @@ package struct WatchedParameters: WatchedResources {
     package let filter: ResourceFilter
 
     package init(_ ids: [ParameterID], paths: [ParameterPath], in account: AccountID) {
-        filter = ResourceFilter(names: ids.map(\.resource), prefixes: paths.map { ResourceKey(account: account, name: $0.prefix) })
+        filter = ResourceFilter(
+            names: ids.map(\.resource), prefixes: paths.map { ResourceKey(account: account, name: $0.prefix) })
     }
 
     package static func key(of resource: ResourceKey) -> [UInt8]? {
         (try? ParameterName(resource.name)).map { ParameterID(account: resource.account, name: $0).key.array }
     }
 
-    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) -> [[UInt8]] {
+    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore)
+        -> [[UInt8]]
+    {
         prefixes.flatMap { prefix in
-            ParameterSearch.ranges(within: reach ?? [[]], under: Array(prefix.name.utf8)).map { StateKeys.account(prefix.account).array + $0 }
+            ParameterSearch.ranges(within: reach ?? [[]], under: Array(prefix.name.utf8)).map {
+                StateKeys.account(prefix.account).array + $0
+            }
         }
     }
 
@@ -92,7 +98,9 @@ package struct WatchedParameters: WatchedResources {
         return filter.matches(record.id.resource) ? record.changeIndex : nil
     }
 
-    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedParameter? {
+    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> ChangedParameter?
+    {
         try store.parameter(at: key.span.bytes, in: txn).map { record in
             ChangedParameter(
                 index: record.changeIndex, changedAt: record.changedAt, id: record.id, tags: record.tags,
@@ -113,6 +121,9 @@ extension CallerRights {
     /// The resource prefixes under which the caller's policies may allow reading parameters: see
     /// ``CallerPolicies/allowedResourcePrefixes(of:)``.
     package var parameterReach: Set<[UInt8]> {
-        caller.kind == .root ? [[]] : Set([Action.getParameter, .getParameters, .getParametersByPath].flatMap(policies.allowedResourcePrefixes))
+        caller.kind == .root
+            ? [[]]
+            : Set(
+                [Action.getParameter, .getParameters, .getParametersByPath].flatMap(policies.allowedResourcePrefixes))
     }
 }

@@ -35,10 +35,13 @@ enum ParameterAnswer: StateAnswer {
     }
 
     init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
-        func optionals<Value>(_ reader: inout ByteReader, _ read: (inout ByteReader) throws(DecodingFailure) -> Value) throws(DecodingFailure)
+        func optionals<Value>(_ reader: inout ByteReader, _ read: (inout ByteReader) throws(DecodingFailure) -> Value)
+            throws(DecodingFailure)
             -> [Value?]
         {
-            try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.optional(read) }
+            try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in
+                try reader.optional(read)
+            }
         }
         switch try reader.number(UInt8.self) {
         case 1: self = .version(try reader.number())
@@ -46,8 +49,12 @@ enum ParameterAnswer: StateAnswer {
         case 3:
             let version = try reader.number(Int64.self)
             let type = try reader.enumCase() as ParameterType
-            self = .labelled(version: version, type, from: try optionals(&reader) { reader throws(DecodingFailure) in try reader.number() })
-        case 4: self = .unlabelled(try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
+            self = .labelled(
+                version: version, type,
+                from: try optionals(&reader) { reader throws(DecodingFailure) in try reader.number() })
+        case 4:
+            self = .unlabelled(
+                try reader.list(max: ParameterCommand.countMax) { reader throws(DecodingFailure) in try reader.flag() })
         default: throw .unknownValue
         }
     }

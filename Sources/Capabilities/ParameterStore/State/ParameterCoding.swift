@@ -24,16 +24,19 @@ extension ParameterRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return ParameterRecord(
-                id: try reader.parameterID(), number: try reader.number(), changeIndex: try reader.number(), changedAt: try reader.timestamp(),
+                id: try reader.parameterID(), number: try reader.number(), changeIndex: try reader.number(),
+                changedAt: try reader.timestamp(),
                 current: try reader.parameterVersion(),
-                labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) { reader throws(DecodingFailure) in
+                labels: try reader.list(max: Int(Self.versionsMax) * Self.labelsPerVersionMax) {
+                    reader throws(DecodingFailure) in
                     ParameterLabel(name: try reader.parameterLabel(), version: try reader.number())
                 }, tags: try reader.parameterTags())
         }
     }
 }
 
-/// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's ARN.
+/// The row of an older version: `format | id | version`. The id is there because the value is bound to the parameter's
+/// ARN.
 struct OlderVersion: Equatable {
     private static let format: UInt8 = 1
     /// The placeholder row for a version that a salvage could not read, needed because version numbers have no gaps.
@@ -89,7 +92,9 @@ extension ParameterCounts {
 /// A KMS ciphertext reveals the length of its value. It is padded with zeros to a multiple of this size, so that a
 /// row's size reveals little about the value.
 private let blobBlockByteCount = 256
-private func paddingCount(after count: Int) -> Int { (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount }
+private func paddingCount(after count: Int) -> Int {
+    (blobBlockByteCount - count % blobBlockByteCount) % blobBlockByteCount
+}
 
 /// Encodings shared by rows and commands.
 extension [UInt8] {
@@ -206,7 +211,9 @@ extension ByteReader {
         let number = try number(Int64.self)
         guard number >= 1 else { throw .limitExceeded }
         return ParameterVersion(
-            number: number, createdAt: try timestamp(), author: try text(max: Self.parameterTextBytesMax), settings: try parameterSettings(),
-            description: try optionalText(max: Self.parameterTextBytesMax), policies: try parameterPolicies(), value: try parameterValue())
+            number: number, createdAt: try timestamp(), author: try text(max: Self.parameterTextBytesMax),
+            settings: try parameterSettings(),
+            description: try optionalText(max: Self.parameterTextBytesMax), policies: try parameterPolicies(),
+            value: try parameterValue())
     }
 }

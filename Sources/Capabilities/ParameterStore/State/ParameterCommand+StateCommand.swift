@@ -20,7 +20,8 @@ extension ParameterCommand: StateCommand {
     func effects(in schema: Schema) -> CommandEffects {
         let all = parameters
         return CommandEffects(
-            resource: all.first?.name.path, others: all.dropFirst().map(\.resource), rights: changesTags ? .ofResource : .unchanged, commit: .whenDue)
+            resource: all.first?.name.path, others: all.dropFirst().map(\.resource),
+            rights: changesTags ? .ofResource : .unchanged, commit: .whenDue)
     }
 
     var revocation: Revocation? { changesTags ? .policy : nil }
@@ -42,8 +43,10 @@ extension ParameterCommand: StateCommand {
         switch self {
         case .put(let put): return .answer(try transition.putParameter(put, in: &txn))
         case .delete(let ids): return .answer(try transition.deleteParameters(ids, in: &txn))
-        case .label(let id, let version, let labels): return .answer(try transition.label(id, version: version, labels, in: &txn))
-        case .unlabel(let id, let version, let labels): return .answer(try transition.unlabel(id, version: version, labels, in: &txn))
+        case .label(let id, let version, let labels):
+            return .answer(try transition.label(id, version: version, labels, in: &txn))
+        case .unlabel(let id, let version, let labels):
+            return .answer(try transition.unlabel(id, version: version, labels, in: &txn))
         case .tag(let id, let tags): try transition.retag(id, adding: tags, removing: [], in: &txn)
         case .untag(let id, let keys): try transition.retag(id, adding: [], removing: keys, in: &txn)
         case .enforcePolicies(let id): try transition.enforcePolicies(of: id, in: &txn)
@@ -65,7 +68,9 @@ extension ParameterCommand: StateCommand {
             fields.add(.detail, put.previousSettings == nil ? "operation=Create" : "operation=Update")
             fields.add(.detail, "type=" + put.settings.type.name)
         case (.delete(let ids), .deleted(let types)):
-            for case (let id, let type?) in zip(ids, types) { fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)") }
+            for case (let id, let type?) in zip(ids, types) {
+                fields.add(.detail, "deleted=\(id.name.displayName) \(type.name)")
+            }
         case (.label(_, _, let labels), .labelled(let version, let type, let former)):
             fields.add(.versionWritten, String(version))
             for label in labels { fields.add(.label, label) }

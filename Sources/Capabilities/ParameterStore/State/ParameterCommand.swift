@@ -37,7 +37,8 @@ enum ParameterCommand: Equatable, Sendable {
         switch self {
         case .put(let put): [put.id]
         case .delete(let ids): ids
-        case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id): [id]
+        case .label(let id, _, _), .unlabel(let id, _, _), .tag(let id, _), .untag(let id, _), .enforcePolicies(let id):
+            [id]
         case .forgetRemovals: []
         }
     }
@@ -100,20 +101,26 @@ extension ParameterCommand: TaggedValue {
             self = .put(
                 Put(
                     id: try reader.parameterID(), overwrites: try reader.flag(),
-                    previousSettings: try reader.optional { reader throws(DecodingFailure) in try reader.parameterSettings() },
+                    previousSettings: try reader.optional { reader throws(DecodingFailure) in
+                        try reader.parameterSettings()
+                    },
                     settings: try reader.parameterSettings(), value: try reader.parameterValue(),
                     author: try reader.text(max: ByteReader.parameterTextBytesMax),
                     description: try reader.optionalText(max: ByteReader.parameterTextBytesMax),
                     policies: try reader.optional { reader throws(DecodingFailure) in try reader.parameterPolicies() },
                     tags: try reader.parameterTags()))
-        case .delete: self = .delete(try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() })
+        case .delete:
+            self = .delete(
+                try reader.list(max: Self.countMax) { reader throws(DecodingFailure) in try reader.parameterID() })
         case .label:
             let id = try reader.parameterID()
             let version = try reader.optional { reader throws(DecodingFailure) in try reader.number(Int64.self) }
             self = .label(id, version: version, try labels(&reader))
         case .unlabel: self = .unlabel(try reader.parameterID(), version: try reader.number(), try labels(&reader))
         case .tag: self = .tag(try reader.parameterID(), try reader.parameterTags())
-        case .untag: self = .untag(try reader.parameterID(), try reader.list { reader throws(DecodingFailure) in try reader.tagKey() })
+        case .untag:
+            self = .untag(
+                try reader.parameterID(), try reader.list { reader throws(DecodingFailure) in try reader.tagKey() })
         case .enforcePolicies: self = .enforcePolicies(try reader.parameterID())
         case .forgetRemovals: self = .forgetRemovals
         }

@@ -52,11 +52,14 @@ package struct ParameterPath: Hashable, Sendable {
         guard text.utf8.first == ParameterName.slash else { return nil }
         prefix = text.utf8.last == ParameterName.slash ? text : text + "/"
         guard prefix != "/" else { return }
-        guard let name = try? ParameterName(String(prefix.dropLast())), !name.begins(with: "aws"), !name.begins(with: "ssm") else { return nil }
+        guard let name = try? ParameterName(String(prefix.dropLast())), !name.begins(with: "aws"),
+            !name.begins(with: "ssm")
+        else { return nil }
     }
 
     func contains(_ name: ParameterName, isRecursive: Bool) -> Bool {
-        name.path.utf8.starts(with: prefix.utf8) && (isRecursive || !name.path.utf8.dropFirst(prefix.utf8.count).contains(ParameterName.slash))
+        name.path.utf8.starts(with: prefix.utf8)
+            && (isRecursive || !name.path.utf8.dropFirst(prefix.utf8.count).contains(ParameterName.slash))
     }
 }
 

@@ -37,7 +37,9 @@ struct ParameterPolicy: Equatable, Sendable {
     var isFinished = false
 
     /// The policy as the next version inherits it. A no-change notification starts over.
-    var inherited: ParameterPolicy { if case .noChangeNotification = rule { ParameterPolicy(rule: rule) } else { self } }
+    var inherited: ParameterPolicy {
+        if case .noChangeNotification = rule { ParameterPolicy(rule: rule) } else { self }
+    }
 }
 
 extension ParameterVersion {

@@ -54,7 +54,8 @@ struct ParameterLabel: Equatable, Sendable {
     var version: Int64
 }
 
-/// A parameter with its newest version: one row, which is all that most reads need. Each older version has a row of its own.
+/// A parameter with its newest version: one row, which is all that most reads need. Each older version has a row of its
+/// own.
 struct ParameterRecord: Equatable, Sendable {
     static let versionsMax: Int64 = 100
     static let labelsPerVersionMax = 10
@@ -89,8 +90,8 @@ struct ParameterCounts: Equatable, Sendable {
 }
 
 extension Digest {
-    /// Computes a write's ``Permit/resourceFingerprint`` from the tags, which are all that policies can test about these
-    /// parameters. A missing parameter has no tags.
+    /// Computes a write's ``Permit/resourceFingerprint`` from the tags, which are all that policies can test about
+    /// these parameters. A missing parameter has no tags.
     init(tagsOfParameters lists: [[Tag]]) {
         var bytes: [UInt8] = []
         for tags in lists { bytes.write(list: tags) { $0.write($1) } }

@@ -49,16 +49,22 @@ struct ParameterSearch: Sendable {
 
     /// Continues the search in its own read transaction, until the page is complete or the step's budget is spent.
     ///
-    /// - Parameter reach: The prefixes outside which the caller has no permissions: see ``CallerPolicies/allowedResourcePrefixes(of:)``.
+    /// - Parameter reach: The prefixes outside which the caller has no permissions: see
+    ///   ``CallerPolicies/allowedResourcePrefixes(of:)``.
     /// - Parameter isVisible: Nil if the caller can see every parameter. A folder's parameters are then counted from
     ///   their keys alone.
-    mutating func step(within reach: Set<[UInt8]>, of store: StateStore, where isVisible: ((ParameterRecord) throws -> Bool)?) throws {
+    mutating func step(
+        within reach: Set<[UInt8]>, of store: StateStore, where isVisible: ((ParameterRecord) throws -> Bool)?
+    ) throws {
         budgetLeft = Cost.stepBudget
         let accountKey = StateKeys.account(account).array
         try store.environment.read { txn in
-            for range in Self.ranges(within: reach, under: prefix) where position.starts(with: range) || position.lexicographicallyPrecedes(range) {
+            for range in Self.ranges(within: reach, under: prefix)
+            where position.starts(with: range) || position.lexicographicallyPrecedes(range) {
                 let start = accountKey + range
-                try store.tables.parameters.raw.forEach(prefix: start.span.bytes, from: .at(accountKey + position), in: txn) { row, sealed in
+                try store.tables.parameters.raw.forEach(
+                    prefix: start.span.bytes, from: .at(accountKey + position), in: txn
+                ) { row, sealed in
                     let key = row.extracting(accountKey.count...).withUnsafeBytes { [UInt8]($0) }
                     position = key
                     guard budgetLeft > 0 else { return .stop }
@@ -74,14 +80,21 @@ struct ParameterSearch: Sendable {
 
     /// The key prefixes that have to be scanned, in table order.
     static func ranges(within reach: Set<[UInt8]>, under prefix: [UInt8]) -> [[UInt8]] {
-        let granted = reach.filter { $0.starts(with: Self.arnResourceType) || Self.arnResourceType.starts(with: $0) }.map { Array($0.dropFirst(Self.arnResourceType.count)) }
+        let granted = reach.filter { $0.starts(with: Self.arnResourceType) || Self.arnResourceType.starts(with: $0) }
+            .map { Array($0.dropFirst(Self.arnResourceType.count)) }
         let common = granted.compactMap { $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil }
-        return common.map { Array($0.prefix(ParameterID.truncatedNameByteCount)) }.sorted { $0.lexicographicallyPrecedes($1) }
+        return common.map { Array($0.prefix(ParameterID.truncatedNameByteCount)) }.sorted {
+            $0.lexicographicallyPrecedes($1)
+        }
     }
 
-    private mutating func visit(_ key: [UInt8], _ isVisible: ((ParameterRecord) throws -> Bool)?, open: () throws -> ParameterRecord) throws {
+    private mutating func visit(
+        _ key: [UInt8], _ isVisible: ((ParameterRecord) throws -> Bool)?, open: () throws -> ParameterRecord
+    ) throws {
         budgetLeft -= Cost.visitKey
-        let isTruncated = key.count > ParameterID.truncatedNameByteCount && key[ParameterID.truncatedNameByteCount] == UInt8(ascii: "~")
+        let isTruncated =
+            key.count > ParameterID.truncatedNameByteCount
+            && key[ParameterID.truncatedNameByteCount] == UInt8(ascii: "~")
         guard isTruncated || matches(key) else { return }
         let slash = groupsByFolder ? key.dropFirst(prefix.count).firstIndex(of: ParameterName.slash) : nil
         var record: ParameterRecord?

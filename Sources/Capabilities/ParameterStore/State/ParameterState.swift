@@ -17,16 +17,19 @@ extension StateTables {
 
 extension TableDescription {
     /// Account and name -> sealed ``ParameterRecord``.
-    static let parameters = TableDescription("parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
+    static let parameters = TableDescription(
+        "parameters", snapshotOrder: 28, sweep: .parameters, verify: { try $0.verifyAllParameters() })
     /// Parameter number, version -> sealed ``OlderVersion``. Verified with its parameter.
-    static let parameterVersions = TableDescription("parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
+    static let parameterVersions = TableDescription(
+        "parameterVersions", snapshotOrder: 29, sweep: .parameterVersions, verify: nil, isMirrored: false)
     /// Account -> ``ParameterCounts``.
     static let parameterCounts = TableDescription("parameterCounts", snapshotOrder: 30, sweep: nil, verify: nil)
     /// Account and name -> 1, for each parameter that has policies. The due times are in the sealed records. See
     /// ``PolicyGroup``.
     static let parameterPolicies = TableDescription("parameterPolicies", snapshotOrder: 31, sweep: nil, verify: nil)
     /// Records of deleted parameters, kept for watchers: see ``RemovalsHeader``.
-    static let parameterRemovals = TableDescription("parameterRemovals", snapshotOrder: 32, sweep: .sealed(.parameterRemovals), verify: nil)
+    static let parameterRemovals = TableDescription(
+        "parameterRemovals", snapshotOrder: 32, sweep: .sealed(.parameterRemovals), verify: nil)
 }
 
 extension SweptTable {

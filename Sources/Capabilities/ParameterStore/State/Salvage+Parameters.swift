@@ -20,20 +20,26 @@ extension Salvage {
             numbers.insert(record.number)
             counts[record.id.account, default: ParameterCounts()][record.current.settings.tier] += 1
             if !record.current.policies.isEmpty {
-                try tables.parameterPolicies.raw.put(key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
+                try tables.parameterPolicies.raw.put(
+                    key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
             }
             for number in record.versions.dropLast() {
                 do {
-                    if let version = try store.version(number, of: record, in: txn) { _ = try store.checkValue(of: version, in: record, txn) }
+                    if let version = try store.version(number, of: record, in: txn) {
+                        _ = try store.checkValue(of: version, in: record, txn)
+                    }
                 } catch {
-                    try seal(OlderVersion.lostRow, in: tables.parameterVersions, key: OlderVersion.key(of: record.number, number).array, &txn)
+                    try seal(
+                        OlderVersion.lostRow, in: tables.parameterVersions,
+                        key: OlderVersion.key(of: record.number, number).array, &txn)
                     report(record.id.arn(in: store.scope), "version \(number) is lost")
                 }
             }
         }
         try store.environment.write { txn in
             for (account, counts) in counts {
-                try tables.parameterCounts.raw.put(StateKeys.account(account).span.bytes, counts.encoded.span.bytes, in: &txn)
+                try tables.parameterCounts.raw.put(
+                    StateKeys.account(account).span.bytes, counts.encoded.span.bytes, in: &txn)
                 try recreateAccountRow(account, in: &txn)
             }
         }

@@ -5,7 +5,9 @@ internal import State
 
 /// Queries for parameters.
 extension StateStore {
-    func parameter(_ id: ParameterID) throws -> ParameterRecord? { try environment.read { txn in try parameter(id, in: txn) } }
+    func parameter(_ id: ParameterID) throws -> ParameterRecord? {
+        try environment.read { txn in try parameter(id, in: txn) }
+    }
 
     func parameter(_ id: ParameterID, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterRecord? {
         try parameter(at: id.key.span.bytes, in: txn)
@@ -23,7 +25,9 @@ extension StateStore {
     }
 
     /// - Returns: Nil for a number that is not among the record's ``ParameterRecord/versions``, and for a lost version.
-    func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterVersion? {
+    func version(_ number: Int64, of record: ParameterRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ParameterVersion?
+    {
         guard number != record.current.number else { return record.current }
         guard record.versions.contains(number) else { return nil }
         let table = tables.parameterVersions
@@ -34,8 +38,12 @@ extension StateStore {
         return try decode(table) { try OlderVersion(decoding: row.span.bytes).version }
     }
 
-    func parameterCounts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> ParameterCounts {
-        guard let row = try tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else { return ParameterCounts() }
+    func parameterCounts(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ParameterCounts
+    {
+        guard let row = try tables.parameterCounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else {
+            return ParameterCounts()
+        }
         return try decode(tables.parameterCounts) { try ParameterCounts(decoding: row) }
     }
 

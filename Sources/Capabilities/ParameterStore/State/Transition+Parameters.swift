@@ -12,22 +12,31 @@ extension Transition {
         guard old?.settings == put.previousSettings else { throw StoreFailure.parameter(.outdated) }
         let version = ParameterVersion(
             number: (old?.number ?? 0) + 1, createdAt: mutation.at, author: put.author, settings: put.settings,
-            description: put.description ?? old?.description, policies: put.policies ?? old?.policies.map(\.inherited) ?? [], value: put.value)
+            description: put.description ?? old?.description,
+            policies: put.policies ?? old?.policies.map(\.inherited) ?? [], value: put.value)
         let dropped = version.number - ParameterRecord.versionsMax
-        guard found?.labels.contains(where: { $0.version == dropped }) != true else { throw StoreFailure.parameter(.oldestVersionHasLabel(dropped)) }
+        guard found?.labels.contains(where: { $0.version == dropped }) != true else {
+            throw StoreFailure.parameter(.oldestVersionHasLabel(dropped))
+        }
         try updateCounts(in: put.id.account, from: old?.settings.tier, to: version.settings.tier, in: &txn)
 
         guard var record = found else {
             let record = ParameterRecord(
-                id: put.id, number: takeResourceNumber(), changeIndex: index, changedAt: mutation.at, current: version, labels: [], tags: put.tags)
+                id: put.id, number: takeResourceNumber(), changeIndex: index, changedAt: mutation.at, current: version,
+                labels: [], tags: put.tags)
             try save(record, hadPolicies: false, in: &txn)
             return .version(version.number)
         }
         let older = OlderVersion(id: record.id, version: record.current)
-        try seal(tables.parameterVersions, key: OlderVersion.key(of: record.number, older.version.number).span.bytes, in: &txn) {
+        try seal(
+            tables.parameterVersions, key: OlderVersion.key(of: record.number, older.version.number).span.bytes,
+            in: &txn
+        ) {
             older.encode(to: &$0)
         }
-        if dropped >= 1 { try delete(tables.parameterVersions, key: OlderVersion.key(of: record.number, dropped).span.bytes, in: &txn) }
+        if dropped >= 1 {
+            try delete(tables.parameterVersions, key: OlderVersion.key(of: record.number, dropped).span.bytes, in: &txn)
+        }
         record.current = version
         try save(record, hadPolicies: !older.version.policies.isEmpty, in: &txn)
         return .version(version.number)
@@ -43,7 +52,9 @@ extension Transition {
         return .deleted(types)
     }
 
-    mutating func label(_ id: ParameterID, version: Int64?, _ labels: [String], in txn: inout WriteTransaction) throws -> ParameterAnswer {
+    mutating func label(_ id: ParameterID, version: Int64?, _ labels: [String], in txn: inout WriteTransaction) throws
+        -> ParameterAnswer
+    {
         var record = try require(id, version: version, in: txn)
         let version = version ?? record.current.number
         let previous = labels.map(record.version(labelled:))
@@ -51,12 +62,16 @@ extension Transition {
             record.labels.removeAll { $0.name == label }
             record.labels.append(ParameterLabel(name: label, version: version))
         }
-        guard record.labels(of: version).count <= ParameterRecord.labelsPerVersionMax else { throw StoreFailure.parameter(.tooManyLabels) }
+        guard record.labels(of: version).count <= ParameterRecord.labelsPerVersionMax else {
+            throw StoreFailure.parameter(.tooManyLabels)
+        }
         if previous.contains(where: { $0 != version }) { try save(record, in: &txn) }
         return .labelled(version: version, record.current.settings.type, from: previous)
     }
 
-    mutating func unlabel(_ id: ParameterID, version: Int64, _ labels: [String], in txn: inout WriteTransaction) throws -> ParameterAnswer {
+    mutating func unlabel(_ id: ParameterID, version: Int64, _ labels: [String], in txn: inout WriteTransaction) throws
+        -> ParameterAnswer
+    {
         var record = try require(id, version: version, in: txn)
         let found = labels.map { record.version(labelled: $0) == version }
         record.labels.removeAll { $0.version == version && labels.contains($0.name) }
@@ -64,7 +79,9 @@ extension Transition {
         return .unlabelled(found)
     }
 
-    mutating func retag(_ id: ParameterID, adding tags: [Tag], removing keys: [TagKey], in txn: inout WriteTransaction) throws {
+    mutating func retag(_ id: ParameterID, adding tags: [Tag], removing keys: [TagKey], in txn: inout WriteTransaction)
+        throws
+    {
         var record = try require(id, version: nil, in: txn)
         let old = record.tags
         record.tags = old.filter { !keys.contains($0.key) }.setting(tags)
@@ -79,7 +96,11 @@ extension Transition {
         for (offset, policy) in version.policies.enumerated() where !policy.isFinished {
             guard let time = version.time(of: policy.rule), time <= mutation.at else { continue }
             record.current.policies[offset].isFinished = true
-            if case .expiration = policy.rule { expiration = policy } else { recordPolicyEvent("NotifyParameterPolicy", policy, of: record) }
+            if case .expiration = policy.rule {
+                expiration = policy
+            } else {
+                recordPolicyEvent("NotifyParameterPolicy", policy, of: record)
+            }
         }
         if let expiration {
             recordPolicyEvent("ExpireParameter", expiration, of: record)
@@ -104,14 +125,18 @@ extension Transition {
 
     // MARK: Rows
 
-    private func require(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws -> ParameterRecord {
+    private func require(_ id: ParameterID, version: Int64?, in txn: borrowing WriteTransaction) throws
+        -> ParameterRecord
+    {
         guard let record = try store.parameter(id, in: txn) else { throw StoreFailure.parameter(.notFound) }
         if let version, !record.versions.contains(version) { throw StoreFailure.parameter(.versionNotFound(version)) }
         return record
     }
 
     /// Stores a change and notifies watchers.
-    private mutating func save(_ changed: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction) throws {
+    private mutating func save(_ changed: ParameterRecord, hadPolicies: Bool? = nil, in txn: inout WriteTransaction)
+        throws
+    {
         var record = changed
         record.changeIndex = index
         record.changedAt = mutation.at
@@ -124,7 +149,9 @@ extension Transition {
         try seal(tables.parameters, key: key.span.bytes, in: &txn) { record.encode(to: &$0) }
         if !record.current.policies.isEmpty {
             // Write the row even if it exists: that makes the index of due times re-read the record.
-            try put(tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
+            try put(
+                tables.parameterPolicies, key: key.span.bytes, value: ShortBytes { $0.write(UInt8(1)) }.span.bytes,
+                in: &txn)
         } else if hadPolicies {
             try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
         }
@@ -138,12 +165,15 @@ extension Transition {
         try delete(tables.parameters, key: key.span.bytes, in: &txn)
         try delete(tables.parameterPolicies, key: key.span.bytes, in: &txn)
         try updateCounts(in: record.id.account, from: record.current.settings.tier, to: nil, in: &txn)
-        let removed = ChangedParameter(index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
+        let removed = ChangedParameter(
+            index: index, changedAt: mutation.at, id: record.id, tags: record.tags, state: nil)
         try recordRemoval(removed: removed, number: record.number, in: &txn)
     }
 
     /// Moves one parameter between the tier counts. A nil `old` means creation, and a nil `new` means deletion.
-    private mutating func updateCounts(in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction) throws {
+    private mutating func updateCounts(
+        in account: AccountID, from old: ParameterTier?, to new: ParameterTier?, in txn: inout WriteTransaction
+    ) throws {
         guard old != new else { return }
         var counts = try store.parameterCounts(of: account, in: txn)
         if let new {
@@ -154,7 +184,9 @@ extension Transition {
             guard counts[old] > 0 else { throw StoreError.corrupted(table: tables.parameterCounts.name) }
             counts[old] -= 1
         }
-        try put(tables.parameterCounts, key: StateKeys.account(account).span.bytes, value: counts.encoded.span.bytes, in: &txn)
+        try put(
+            tables.parameterCounts, key: StateKeys.account(account).span.bytes, value: counts.encoded.span.bytes,
+            in: &txn)
     }
 }
 

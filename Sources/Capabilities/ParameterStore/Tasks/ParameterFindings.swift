@@ -16,7 +16,9 @@ struct ParameterFindings {
     private func notices() throws -> [Finding] {
         try store.withIndex(PolicyGroup.self) { index, txn in
             var accounts: Set<AccountID> = []
-            for case .notice(_, let account) in index.entries.keys where scope.includes(account) { accounts.insert(account) }
+            for case .notice(_, let account) in index.entries.keys where scope.includes(account) {
+                accounts.insert(account)
+            }
             var findings: [Finding] = []
             for notice in PolicyGroup.Notice.allCases {
                 var remaining = scope.listedTotalMax
@@ -30,7 +32,9 @@ struct ParameterFindings {
                         }
                     }
                     guard due.count > listed.count else { continue }
-                    let rest = Finding(notice.code, notice.severity, owner: .account(account), text: "", advice: "", isConfidential: true)
+                    let rest = Finding(
+                        notice.code, notice.severity, owner: .account(account), text: "", advice: "",
+                        isConfidential: true)
                     findings.append(rest.overflow(due.count - listed.count))
                 }
             }
@@ -45,13 +49,20 @@ struct ParameterFindings {
         let (text, words) =
             switch notice {
             case .expiresSoon where isOverdue:
-                ("The parameter has expired. If the cluster was restored, its deletion only waits.", put + ["--policies", "file://POLICIES"])
+                (
+                    "The parameter has expired. If the cluster was restored, its deletion only waits.",
+                    put + ["--policies", "file://POLICIES"]
+                )
             case .expiresSoon:
                 (
                     "The parameter will be deleted at \(record.current.expiration?.isoText ?? "its expiration").",
                     put + ["--policies", "file://POLICIES"]
                 )
-            case .unchanged: ("The parameter has not changed since \(record.current.createdAt.isoText), which is longer than its policy allows.", put)
+            case .unchanged:
+                (
+                    "The parameter has not changed since \(record.current.createdAt.isoText), which is longer than its policy allows.",
+                    put
+                )
             }
         return Finding(
             notice.code, notice.severity, subject: arn, owner: .resource(record.id.account, arn: arn),
@@ -63,9 +74,11 @@ struct ParameterFindings {
         try store.parameterCounts().flatMap { account, counts in
             ParameterTier.allCases.filter { counts[$0] >= $0.parametersMax / 10 * 9 }.map { tier in
                 Finding(
-                    "parameter-tier-nearly-full", .advice, subject: "\(tier.name) tier of account \(account)", owner: .account(account),
+                    "parameter-tier-nearly-full", .advice, subject: "\(tier.name) tier of account \(account)",
+                    owner: .account(account),
                     text: "The account has \(counts[tier]) parameters in this tier, which holds \(tier.parametersMax).",
-                    advice: "Delete parameters that nobody uses" + (tier == .standard ? ", or create new ones with --tier Advanced." : "."))
+                    advice: "Delete parameters that nobody uses"
+                        + (tier == .standard ? ", or create new ones with --tier Advanced." : "."))
             }
         }
     }

@@ -21,7 +21,9 @@ struct PolicyEnforcer: LeaderTask {
             let now = state.now
             var applied = 0
             do {
-                let commands = try await runBlocking { try Self.commands(in: store, at: now, prunesRemovals: round.isMultiple(of: Self.roundsPerPrune)) }
+                let commands = try await runBlocking {
+                    try Self.commands(in: store, at: now, prunesRemovals: round.isMultiple(of: Self.roundsPerPrune))
+                }
                 applied = await state.propose(all: commands, at: now)
             } catch {
                 logger.warning("the policies of parameters cannot be read", metadata: ["error": "\(error)"])
@@ -34,16 +36,22 @@ struct PolicyEnforcer: LeaderTask {
         }
     }
 
-    static func commands(in store: StateStore, at now: Timestamp, prunesRemovals: Bool) throws -> [(account: AccountID, command: Command)] {
+    static func commands(in store: StateStore, at now: Timestamp, prunesRemovals: Bool) throws -> [(
+        account: AccountID, command: Command
+    )] {
         let hold = try store.deletionHold(at: now)
         let due = try store.withIndex(PolicyGroup.self) { index, txn in
             let entries = index.entries(of: .pending, before: now).filter { entry in
                 guard let hold, let expiration = index.time(of: entry.key, in: .expiration) else { return true }
                 return expiration > hold.through
             }
-            return try entries.prefix(commandsMax).compactMap { try store.parameter(at: $0.key.span.bytes, in: txn)?.id }
+            return try entries.prefix(commandsMax).compactMap {
+                try store.parameter(at: $0.key.span.bytes, in: txn)?.id
+            }
         }
-        let removed = prunesRemovals ? try store.expiredRemovals(of: ChangedParameter.self, by: now, limit: commandsMax) : []
-        return due.map { ($0.account, .parameters(.enforcePolicies($0))) } + removed.map { ($0.id.account, .parameters(.forgetRemovals)) }
+        let removed =
+            prunesRemovals ? try store.expiredRemovals(of: ChangedParameter.self, by: now, limit: commandsMax) : []
+        return due.map { ($0.account, .parameters(.enforcePolicies($0))) }
+            + removed.map { ($0.id.account, .parameters(.forgetRemovals)) }
     }
 }

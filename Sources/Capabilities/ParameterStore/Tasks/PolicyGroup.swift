@@ -22,8 +22,12 @@ enum PolicyGroup: RowGroup {
 
     static let table = TableDescription.parameterPolicies
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
-        guard let record = try store.parameter(at: key.span.bytes, in: txn) else { throw StoreError.corrupted(table: table.name) }
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        guard let record = try store.parameter(at: key.span.bytes, in: txn) else {
+            throw StoreError.corrupted(table: table.name)
+        }
         var times: [(Self, Timestamp)] = []
         for policy in record.current.policies {
             guard let time = record.current.time(of: policy.rule) else { continue }
@@ -33,7 +37,9 @@ enum PolicyGroup: RowGroup {
                 let notice = time.adding(milliseconds: -min(life / 4, noticeMillisecondsMax))
                 times += [(.expiration, time), (.notice(.expiresSoon, record.id.account), notice)]
             }
-            if case .expirationNotification = policy.rule { times.append((.notice(.expiresSoon, record.id.account), time)) }
+            if case .expirationNotification = policy.rule {
+                times.append((.notice(.expiresSoon, record.id.account), time))
+            }
             if case .noChangeNotification = policy.rule { times.append((.notice(.unchanged, record.id.account), time)) }
         }
         return Dictionary(times, uniquingKeysWith: min)
@@ -44,7 +50,9 @@ extension StateStore {
     func expiredParameters(by time: Timestamp, limit: Int) throws -> [OverdueDeletion] {
         try withIndex(PolicyGroup.self) { index, txn in
             try index.entries(of: .expiration, before: time.adding(milliseconds: 1)).prefix(limit).compactMap { entry in
-                try parameter(at: entry.key.span.bytes, in: txn).map { OverdueDeletion(.parameter, arn: $0.id.arn(in: scope)) }
+                try parameter(at: entry.key.span.bytes, in: txn).map {
+                    OverdueDeletion(.parameter, arn: $0.id.arn(in: scope))
+                }
             }
         }
     }

@@ -7,7 +7,8 @@ internal import JSON
 /// so they must not change.
 enum DataType: UInt8, CaseIterable, Sendable {
     case text = 1
-    case image, integration, region, accountID, boolean, integer, float, binary, hostname, email, ipv4Address, ipv6Address, url, json, jsonc
+    case image, integration, region, accountID, boolean, integer, float, binary, hostname, email, ipv4Address,
+        ipv6Address, url, json, jsonc
 
     var name: String {
         switch self {
@@ -34,7 +35,9 @@ enum DataType: UInt8, CaseIterable, Sendable {
     func accepts(_ value: SecretBytes, isList: Bool) -> Bool {
         value.withUnsafeBytes { bytes in
             guard isList else { return accepts(bytes) }
-            return bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false).allSatisfy { accepts(.init(rebasing: $0)) }
+            return bytes.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false).allSatisfy {
+                accepts(.init(rebasing: $0))
+            }
         }
     }
 
@@ -65,7 +68,9 @@ enum DataType: UInt8, CaseIterable, Sendable {
         var address = in6_addr()
         let terminated = SecretBytes(count: text.count + 1) { $0.copyMemory(from: text) }
         return !text.contains(0)
-            && terminated.withUnsafeBytes { inet_pton(family, $0.assumingMemoryBound(to: CChar.self).baseAddress, &address) } == 1
+            && terminated.withUnsafeBytes {
+                inet_pton(family, $0.assumingMemoryBound(to: CChar.self).baseAddress, &address)
+            } == 1
     }
 
     /// Replaces comments and trailing commas with spaces. Returns nil if a comment is unterminated.
@@ -78,9 +83,10 @@ enum DataType: UInt8, CaseIterable, Sendable {
             var comma = Int?.none
             func isAt(_ word: String) -> Bool { offset < text.count && text[offset...].starts(with: word.utf8) }
             func blank(_ count: Int) {
-                for _ in 0..<count { 
-                json[offset] = UInt8(ascii: " ")
-                offset += 1 }
+                for _ in 0..<count {
+                    json[offset] = UInt8(ascii: " ")
+                    offset += 1
+                }
             }
             while offset < text.count {
                 if isInString {

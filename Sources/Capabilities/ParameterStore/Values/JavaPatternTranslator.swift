@@ -3,17 +3,21 @@
 struct JavaPatternTranslator {
     /// Java's names for the POSIX classes. In PCRE2 they are lower case and valid only inside a character class.
     private static let posixClasses: Set = [
-        "Lower", "Upper", "ASCII", "Alpha", "Digit", "Alnum", "Punct", "Graph", "Print", "Blank", "Cntrl", "XDigit", "Space",
+        "Lower", "Upper", "ASCII", "Alpha", "Digit", "Alnum", "Punct", "Graph", "Print", "Blank", "Cntrl", "XDigit",
+        "Space",
     ]
     /// Properties that PCRE2 knows by another name.
     private static let properties = [
-        "Letter": "L", "Digit": "Nd", "Punctuation": "P", "Control": "Cc", "javaLowerCase": "Lowercase", "javaUpperCase": "Uppercase",
+        "Letter": "L", "Digit": "Nd", "Punctuation": "P", "Control": "Cc", "javaLowerCase": "Lowercase",
+        "javaUpperCase": "Uppercase",
         "javaLetter": "L", "javaDigit": "Nd",
     ]
     /// Unicode blocks, which PCRE2 does not support. Keyed by name in lower case, without separators.
     private static let blocks: [String: ClosedRange<UInt32>] = [
-        "basiclatin": 0...0x7F, "latin1supplement": 0x80...0xFF, "latinextendeda": 0x100...0x17F, "latinextendedb": 0x180...0x24F,
-        "greek": 0x370...0x3FF, "cyrillic": 0x400...0x4FF, "hebrew": 0x590...0x5FF, "arabic": 0x600...0x6FF, "hiragana": 0x3040...0x309F,
+        "basiclatin": 0...0x7F, "latin1supplement": 0x80...0xFF, "latinextendeda": 0x100...0x17F,
+        "latinextendedb": 0x180...0x24F,
+        "greek": 0x370...0x3FF, "cyrillic": 0x400...0x4FF, "hebrew": 0x590...0x5FF, "arabic": 0x600...0x6FF,
+        "hiragana": 0x3040...0x309F,
         "katakana": 0x30A0...0x30FF, "cjkunifiedideographs": 0x4E00...0x9FFF,
     ]
     /// PCRE2 copies a group once for each repetition. Above this count, the group is called as a subroutine instead.
@@ -65,7 +69,9 @@ struct JavaPatternTranslator {
     }
 
     private mutating func takeQuantifier() -> (text: String, range: ClosedRange<Int>)? {
-        guard rest.first == "{", let end = rest.prefix(16).firstIndex(of: "}"), let range = Self.repetitionRange(String(rest[...end])) else { return nil }
+        guard rest.first == "{", let end = rest.prefix(16).firstIndex(of: "}"),
+            let range = Self.repetitionRange(String(rest[...end]))
+        else { return nil }
         defer { rest = rest[end...].dropFirst() }
         return (String(rest[...end]), range)
     }
@@ -73,8 +79,12 @@ struct JavaPatternTranslator {
     /// Parses a bounded quantifier: `{2}`, `{2,5}` or `?`.
     private static func repetitionRange(_ text: String) -> ClosedRange<Int>? {
         if text == "?" { return 0...1 }
-        let numbers = text.dropFirst().dropLast().split(separator: ",", omittingEmptySubsequences: false).map { UInt16($0).map(Int.init) }
-        guard text.hasPrefix("{"), numbers.count <= 2, let low = numbers[0], let high = numbers[numbers.count - 1], low <= high else { return nil }
+        let numbers = text.dropFirst().dropLast().split(separator: ",", omittingEmptySubsequences: false).map {
+            UInt16($0).map(Int.init)
+        }
+        guard text.hasPrefix("{"), numbers.count <= 2, let low = numbers[0], let high = numbers[numbers.count - 1],
+            low <= high
+        else { return nil }
         return low...high
     }
 
@@ -149,7 +159,9 @@ struct JavaPatternTranslator {
         }
         if rest.starts(with: "\\u".unicodeScalars) {
             guard var number = takeCodeUnit() else { return nil }
-            if (0xD800..<0xDC00).contains(number), let low = takeCodeUnit() { number = 0x10000 + ((number & 0x3FF) << 10) + (low & 0x3FF) }
+            if (0xD800..<0xDC00).contains(number), let low = takeCodeUnit() {
+                number = 0x10000 + ((number & 0x3FF) << 10) + (low & 0x3FF)
+            }
             return ("\\x{\(String(number, radix: 16))}", false)
         }
         if take("\\0") {
@@ -171,19 +183,26 @@ struct JavaPatternTranslator {
 
     private mutating func takeCodeUnit() -> UInt32? {
         let digits = rest.dropFirst(2).prefix(4)
-        guard rest.starts(with: "\\u".unicodeScalars), digits.count(where: \.properties.isASCIIHexDigit) == 4 else { return nil }
+        guard rest.starts(with: "\\u".unicodeScalars), digits.count(where: \.properties.isASCIIHexDigit) == 4 else {
+            return nil
+        }
         rest = rest.dropFirst(6)
         return UInt32(String(digits), radix: 16)
     }
 
     private static func property(_ name: String, isNegated: Bool, isInClass: Bool) -> String {
         func inClass(_ text: String) -> String { isInClass ? text : "[\(text)]" }
-        func range(_ low: UInt32, _ high: UInt32) -> String { "\\x{\(String(low, radix: 16))}-\\x{\(String(high, radix: 16))}" }
+        func range(_ low: UInt32, _ high: UInt32) -> String {
+            "\\x{\(String(low, radix: 16))}-\\x{\(String(high, radix: 16))}"
+        }
         let plain = name.hasPrefix("Is") ? String(name.dropFirst(2)) : name
         if posixClasses.contains(name) { return inClass("[:\(isNegated ? "^" : "")\(name.lowercased()):]") }
-        if name.hasPrefix("In"), let block = blocks[name.dropFirst(2).lowercased().filter { $0.isLetter || $0.isNumber }] {
+        if name.hasPrefix("In"),
+            let block = blocks[name.dropFirst(2).lowercased().filter { $0.isLetter || $0.isNumber }]
+        {
             guard isNegated else { return inClass(range(block.lowerBound, block.upperBound)) }
-            return inClass((block.lowerBound > 0 ? range(0, block.lowerBound - 1) : "") + range(block.upperBound + 1, 0x10FFFF))
+            return inClass(
+                (block.lowerBound > 0 ? range(0, block.lowerBound - 1) : "") + range(block.upperBound + 1, 0x10FFFF))
         }
         return "\\\(isNegated ? "P" : "p"){\(properties[plain] ?? plain)}"
     }

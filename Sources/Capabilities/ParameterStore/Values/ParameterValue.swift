@@ -14,9 +14,14 @@ enum ParameterValue: Equatable, Sendable {
 
     /// - Parameter time: The time of the mutation that will carry the value.
     /// - Parameter material: The material of a KMS key that the caller may use; nil for the default key.
-    init(encrypting plaintext: SecretBytes, for arn: String, at time: Timestamp, under material: KeyMaterial?, _ keyring: Keyring) {
+    init(
+        encrypting plaintext: SecretBytes, for arn: String, at time: Timestamp, under material: KeyMaterial?,
+        _ keyring: Keyring
+    ) {
         if let material {
-            self = .underKMSKey(reference: material.reference, blob: material.encrypt(plaintext, context: EncryptionContext(parameter: arn).texts))
+            self = .underKMSKey(
+                reference: material.reference,
+                blob: material.encrypt(plaintext, context: EncryptionContext(parameter: arn).texts))
         } else {
             self = .underDefaultKey(keyring.encrypt(plaintext, for: ValueContext(parameter: arn, createdAt: time)))
         }
@@ -30,7 +35,9 @@ enum ParameterValue: Equatable, Sendable {
     }
 
     /// The KMS key generation that encrypted the value; nil for the default key.
-    var generation: KeyGeneration? { if case .underKMSKey(let reference, _) = self { KeyGeneration(reference: reference) } else { nil } }
+    var generation: KeyGeneration? {
+        if case .underKMSKey(let reference, _) = self { KeyGeneration(reference: reference) } else { nil }
+    }
 
     /// The bytes that a read without decryption returns. Rotating the cluster's keys does not change them.
     var ciphertext: [UInt8] {
@@ -43,9 +50,11 @@ enum ParameterValue: Equatable, Sendable {
 
 extension ParameterVersion {
     /// - Parameter material: The material of the value's ``ParameterValue/generation``.
-    func plaintext(of arn: String, under material: KeyMaterial?, _ keyring: Keyring) throws(KeyringError) -> SecretBytes {
+    func plaintext(of arn: String, under material: KeyMaterial?, _ keyring: Keyring) throws(KeyringError) -> SecretBytes
+    {
         switch value {
-        case .underDefaultKey(let value): return try keyring.decrypt(value, for: ValueContext(parameter: arn, createdAt: createdAt))
+        case .underDefaultKey(let value):
+            return try keyring.decrypt(value, for: ValueContext(parameter: arn, createdAt: createdAt))
         case .underKMSKey(let reference, let blob):
             guard let material else { throw .unknownKey(reference: reference) }
             return try material.decrypt(blob, context: EncryptionContext(parameter: arn).texts)
@@ -54,7 +63,9 @@ extension ParameterVersion {
 
     /// Rewraps the data key under the cluster's current keys. KMS key material is rewrapped separately.
     fileprivate mutating func rewrapDataKey(of id: ParameterID, in step: Transition) throws {
-        guard case .underDefaultKey(let old) = value, step.isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else { return }
+        guard case .underDefaultKey(let old) = value, step.isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else {
+            return
+        }
         let context = ValueContext(parameter: id.arn(in: step.store.scope), createdAt: createdAt)
         value = .underDefaultKey(try step.store.keyring.rewrap(old, for: context, term: step.keyTerm))
     }
@@ -87,7 +98,9 @@ extension SweepRule {
         older.encode(to: &bytes)
     }
 
-    private static func rewrapping(_ table: SweptTable, _ renew: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void) -> SweepRule {
+    private static func rewrapping(
+        _ table: SweptTable, _ renew: @escaping @Sendable ([UInt8], Transition, inout [UInt8]) throws -> Void
+    ) -> SweepRule {
         SweepRule(table, allowsConcurrentReads: true) { row, transition, txn in
             try transition.reseal(row, in: &txn) { plaintext, step in
                 var bytes: [UInt8] = []
@@ -102,7 +115,9 @@ extension StateStore {
     /// Decrypts one value to verify that it is readable.
     ///
     /// - Returns: False if the value's KMS key does not exist.
-    func checkValue(of version: ParameterVersion, in record: ParameterRecord, _ txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+    func checkValue(
+        of version: ParameterVersion, in record: ParameterRecord, _ txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
         var material: KeyMaterial?
         if let generation = version.value.generation {
             material = try self.material(generation, in: txn)
@@ -121,7 +136,11 @@ extension StateStore {
                 check.rowCount += 1
                 for number in record.versions {
                     guard let version = try version(number, of: record, in: txn) else { continue }
-                    if try checkValue(of: version, in: record, txn) { check.valueCount += 1 } else { check.lostValueCount += 1 }
+                    if try checkValue(of: version, in: record, txn) {
+                        check.valueCount += 1
+                    } else {
+                        check.lostValueCount += 1
+                    }
                 }
                 return .continue
             }

@@ -28,14 +28,18 @@ struct ProviderClient: Sendable {
     func document(at url: String) async throws(ProviderFailure) -> String {
         let answer = try await send(to: url, authorization: try bearerToken().map { "Bearer \($0)" }, form: nil)
         guard answer.status == 200 else {
-            let advice = answer.status == 401 || answer.status == 403 ? "; it needs a token that it accepts, in --token-file" : ""
+            let advice =
+                answer.status == 401 || answer.status == 403
+                ? "; it needs a token that it accepts, in --token-file" : ""
             throw ProviderFailure(.badAnswer, "\(url) answers with status \(answer.status)\(advice)")
         }
         return answer.body.revealed
     }
 
     /// Sends a POST if there is a form, and otherwise a GET.
-    func send(to text: String, authorization: String?, form: [(name: String, value: String)]?) async throws(ProviderFailure) -> ProviderAnswer {
+    func send(to text: String, authorization: String?, form: [(name: String, value: String)]?)
+        async throws(ProviderFailure) -> ProviderAnswer
+    {
         let url = try rule.requireAllowed(text)
         // Kubernetes answers 406 unless the type of a key set is accepted (RFC 7517, section 8.5).
         let types = "application/json, application/jwk-set+json"
@@ -43,7 +47,8 @@ struct ProviderClient: Sendable {
         if let authorization {
             // An access token comes from the provider, so it may contain any characters.
             guard authorization.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
-                throw ProviderFailure(.badAnswer, "the credentials for \(text) have characters that no HTTP header can carry")
+                throw ProviderFailure(
+                    .badAnswer, "the credentials for \(text) have characters that no HTTP header can carry")
             }
             headers.append(("authorization", authorization))
         }
@@ -55,23 +60,31 @@ struct ProviderClient: Sendable {
         case .failure(let error as ClientFailure)? where error.isTooLong:
             throw ProviderFailure(.badAnswer, "\(text) answers with more than \(Self.answerByteCountMax >> 10) KiB")
         case .failure(let error)?: throw ProviderFailure(.unreachable, "\(error)")
-        case nil: throw ProviderFailure(.unreachable, "no answer from \(url.endpoint.url) within \(Self.timeoutSeconds) seconds")
+        case nil:
+            throw ProviderFailure(
+                .unreachable, "no answer from \(url.endpoint.url) within \(Self.timeoutSeconds) seconds")
         }
         guard !(300..<400).contains(answer.status) else {
-            throw ProviderFailure(.badAnswer, "\(text) answers with a redirect (status \(answer.status)), and nodes follow none")
+            throw ProviderFailure(
+                .badAnswer, "\(text) answers with a redirect (status \(answer.status)), and nodes follow none")
         }
         return ProviderAnswer(status: answer.status, body: answer.body)
     }
 
-    private func exchange(with url: HTTPSURL, headers: [(name: String, value: String)], body: String?) async throws -> ClientResponse {
+    private func exchange(with url: HTTPSURL, headers: [(name: String, value: String)], body: String?) async throws
+        -> ClientResponse
+    {
         let connection = try await HTTPSConnection.open(
-            url.endpoint, dialing: url.endpoint.address.host, context: try TLSContext.apiClient(trusting: rule.authorities),
+            url.endpoint, dialing: url.endpoint.address.host,
+            context: try TLSContext.apiClient(trusting: rule.authorities),
             advice: "give the provider's CA with --ca-file", answerTimeout: .seconds(2 * Self.timeoutSeconds),
             answerByteCountMax: Self.answerByteCountMax)
         do {
             try Task.checkCancellation()
             let answer =
-                if let body { try await connection.post(url.target, headers: headers, body: ByteBuffer(string: body)) } else {
+                if let body {
+                    try await connection.post(url.target, headers: headers, body: ByteBuffer(string: body))
+                } else {
                     try await connection.get(url.target, headers: headers)
                 }
             await connection.close()
@@ -84,7 +97,9 @@ struct ProviderClient: Sendable {
 
     /// Returns nil on timeout. A task group is not used, because it would wait for a pending connect, which
     /// cancellation does not interrupt.
-    private static func withTimeout(_ work: @escaping @Sendable () async throws -> ClientResponse) async -> Result<ClientResponse, any Error>? {
+    private static func withTimeout(_ work: @escaping @Sendable () async throws -> ClientResponse) async -> Result<
+        ClientResponse, any Error
+    >? {
         let (results, continuation) = AsyncStream.makeStream(of: Result<ClientResponse, any Error>.self)
         let tasks = [
             Task {
@@ -109,7 +124,8 @@ struct ProviderClient: Sendable {
             throw ProviderFailure(.unreachable, "the node cannot read --token-file: \(error)")
         }
         guard words.count == 1, words[0].hasPrefix("eyJ"), words[0].split(separator: ".").count == 3 else {
-            throw ProviderFailure(.unreachable, "'\(file)' of --token-file holds no JWT, such as the token of a service account")
+            throw ProviderFailure(
+                .unreachable, "'\(file)' of --token-file holds no JWT, such as the token of a service account")
         }
         return String(words[0])
     }

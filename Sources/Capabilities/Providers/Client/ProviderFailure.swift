@@ -30,7 +30,10 @@ package struct ProviderFailure: Error, Equatable, CustomStringConvertible {
     }
 
     static func skipsDiscovery(issuer: String) -> Self {
-        Self(.notAllowed, "\(issuer) is allowed with --keys-url, which skips discovery; run 'conclave provider allow' without that option")
+        Self(
+            .notAllowed,
+            "\(issuer) is allowed with --keys-url, which skips discovery; run 'conclave provider allow' without that option"
+        )
     }
 
     static func unavailable(_ error: any Error) -> Self { error as? Self ?? Self(.unavailable, "\(error)") }

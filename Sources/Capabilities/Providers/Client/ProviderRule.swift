@@ -31,10 +31,14 @@ struct ProviderRule: Codable, Equatable, Sendable {
 
     /// The canonical name of an issuer, which is the same for all its spellings; nil if the issuer is invalid or too
     /// long.
-    static func name(of issuer: String) -> String? { issuer.utf8.count <= issuerByteCountMax ? Issuer(url: issuer)?.name : nil }
+    static func name(of issuer: String) -> String? {
+        issuer.utf8.count <= issuerByteCountMax ? Issuer(url: issuer)?.name : nil
+    }
 
     /// Parses `HOST` or `HOST:PORT`.
-    static func address(_ text: String) -> NodeAddress? { NodeAddress(text.lowercased()) ?? NodeAddress("\(text.lowercased()):443") }
+    static func address(_ text: String) -> NodeAddress? {
+        NodeAddress(text.lowercased()) ?? NodeAddress("\(text.lowercased()):443")
+    }
 
     var discoveryURL: String { "\(issuer.dropLast(issuer.hasSuffix("/") ? 1 : 0))/.well-known/openid-configuration" }
 
@@ -48,11 +52,15 @@ struct ProviderRule: Codable, Equatable, Sendable {
     /// Returns the URL if nodes may call it. Hosts are compared as text: names are not resolved, and a name does not
     /// cover its subdomains.
     func requireAllowed(_ text: String) throws(ProviderFailure) -> HTTPSURL {
-        guard text.utf8.count <= Self.textByteCountMax, let url = HTTPSURL(text), let address = Self.address(url.endpoint.address.description) else {
-            throw ProviderFailure(.notAllowed, "\(issuer) names '\(text.prefix(200))', which is not a URL like https://HOST:PORT/PATH")
+        guard text.utf8.count <= Self.textByteCountMax, let url = HTTPSURL(text),
+            let address = Self.address(url.endpoint.address.description)
+        else {
+            throw ProviderFailure(
+                .notAllowed, "\(issuer) names '\(text.prefix(200))', which is not a URL like https://HOST:PORT/PATH")
         }
         guard addresses.contains(address) else {
-            throw ProviderFailure(.notAllowed, "\(issuer) names the host \(address), which is not allowed; add --allow-host \(address)")
+            throw ProviderFailure(
+                .notAllowed, "\(issuer) names the host \(address), which is not allowed; add --allow-host \(address)")
         }
         return url
     }
@@ -64,16 +72,22 @@ struct ProviderRule: Codable, Equatable, Sendable {
             return "the issuer must be a URL of at most 255 characters without a query, like https://gitlab.example.org"
         }
         if let host = hosts.first(where: { Self.address($0) == nil }) {
-            return "--allow-host takes HOST or HOST:PORT, without https:// and without wildcards, not '\(host.prefix(100))'"
+            return
+                "--allow-host takes HOST or HOST:PORT, without https:// and without wildcards, not '\(host.prefix(100))'"
         }
-        if hosts.count > Self.hostCountMax { return "an issuer can have at most \(Self.hostCountMax) hosts of --allow-host" }
+        if hosts.count > Self.hostCountMax {
+            return "an issuer can have at most \(Self.hostCountMax) hosts of --allow-host"
+        }
         if let keysURL, keysURL.utf8.count > Self.textByteCountMax || HTTPSURL(keysURL) == nil {
             return "--keys-url must be a URL like https://kubernetes.default.svc/openid/v1/jwks"
         }
         if let tokenFile, !tokenFile.hasPrefix("/") || tokenFile.utf8.count > Self.textByteCountMax {
             return "--token-file must be an absolute path, which every node reads"
         }
-        if authorities?.utf8.count ?? 0 > Self.authoritiesByteCountMax { return "--ca-file has more than 256 KiB; give the provider's CA alone" }
-        return ((takesShortSchedules ? 1 : 60)...86_400).contains(refreshSeconds) ? nil : "--every must be between 1m and 24h"
+        if authorities?.utf8.count ?? 0 > Self.authoritiesByteCountMax {
+            return "--ca-file has more than 256 KiB; give the provider's CA alone"
+        }
+        return ((takesShortSchedules ? 1 : 60)...86_400).contains(refreshSeconds)
+            ? nil : "--every must be between 1m and 24h"
     }
 }

@@ -24,7 +24,9 @@ extension IdentityProviders {
     package func releaseSignInIssuers(except issuer: String?, _ directory: IdentityDirectory) async throws {
         for (name, _) in try handle.store.providerRecords() where name != issuer.flatMap(ProviderRule.name) {
             guard var rule = try handle.store.providerRule(name), rule.isImplied else { continue }
-            let servesPods = try handle.store.podTrust().map { $0.usesFetchedKeys && ProviderRule.name(of: $0.issuer) == name } ?? false
+            let servesPods =
+                try handle.store.podTrust().map { $0.usesFetchedKeys && ProviderRule.name(of: $0.issuer) == name }
+                ?? false
             if try servesPods || directory.providers(ofIssuer: rule.issuer).contains(where: { $0.keySet == nil }) {
                 rule.isImplied = false
                 try await allow(rule, published: nil)
@@ -36,9 +38,13 @@ extension IdentityProviders {
 
     /// - Parameter rule: Must already be validated.
     func allow(_ rule: ProviderRule, published: PublishedDocuments?) async throws {
-        guard let name = ProviderRule.name(of: rule.issuer) else { throw OperatorError("'\(rule.issuer)' is not the URL of an issuer") }
+        guard let name = ProviderRule.name(of: rule.issuer) else {
+            throw OperatorError("'\(rule.issuer)' is not the URL of an issuer")
+        }
         guard try await handle.proposeAndWait(Command(ProviderCommand.allow(name, rule, published))) == .done else {
-            throw OperatorError("a region can allow at most \(ProviderRule.countMax) issuers; remove one with 'conclave provider remove'")
+            throw OperatorError(
+                "a region can allow at most \(ProviderRule.countMax) issuers; remove one with 'conclave provider remove'"
+            )
         }
     }
 }

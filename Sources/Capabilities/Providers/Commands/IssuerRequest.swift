@@ -24,7 +24,8 @@ enum IssuerRequest: AdminRequest {
             AuditFields(
                 .write, "AllowProvider",
                 [
-                    "issuer": rule.issuer, "hosts": rule.addresses.map(\.description).joined(separator: " "), "keysUrl": rule.keysURL,
+                    "issuer": rule.issuer, "hosts": rule.addresses.map(\.description).joined(separator: " "),
+                    "keysUrl": rule.keysURL,
                     "tokenFile": rule.tokenFile, "ownCa": "\(rule.authorities != nil)",
                 ])
         case .refresh(let issuer): AuditFields(.write, "RefreshProviderKeys", ["issuer": issuer])
@@ -40,9 +41,13 @@ enum IssuerRequest: AdminRequest {
         }
         do {
             switch self {
-            case .list: return AdminHandler.Answer(json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
+            case .list:
+                return AdminHandler.Answer(
+                    json: AllowedIssuers(providers: try node.store.providerRecords().map { try summary($1.issuer) }))
             case .allow(let rule):
-                if let problem = rule.validationError(takesShortSchedules: services.takesShortSchedules) { throw OperatorError(problem) }
+                if let problem = rule.validationError(takesShortSchedules: services.takesShortSchedules) {
+                    throw OperatorError(problem)
+                }
                 // Fetch first, so that a faulty rule does not replace a working one.
                 try await providers.allow(rule, published: try await FetchedProviderDocuments(by: rule).published)
                 return try await afterPropagation(AdminHandler.Answer(json: try summary(rule.issuer)), on: node)
@@ -50,13 +55,16 @@ enum IssuerRequest: AdminRequest {
                 _ = try await providers.refresh(issuer)
                 return try await afterPropagation(AdminHandler.Answer(json: try summary(issuer)), on: node)
             case .remove(let issuer):
-                _ = try await services.handle.proposeAndWait(Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
+                _ = try await services.handle.proposeAndWait(
+                    Command(ProviderCommand.remove(try providers.record(of: issuer).name)))
                 return try await afterPropagation(AdminHandler.Answer(), on: node)
             }
         } catch let failure as ProviderFailure { throw OperatorError("\(failure)") }
     }
 
-    private func afterPropagation(_ answer: AdminHandler.Answer, on node: NodeContext) async throws -> AdminHandler.Answer {
+    private func afterPropagation(_ answer: AdminHandler.Answer, on node: NodeContext) async throws
+        -> AdminHandler.Answer
+    {
         try await node.waitForPropagation().map { AdminHandler.Answer(error: $0) } ?? answer
     }
 }
@@ -95,6 +103,7 @@ struct AllowedIssuer: Codable {
         fetchedAt = record.fetchedAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text }
         stale = record.isStale(at: services.now())
         failure = record.failure
-        withRegisteredKeys = try services.identities.providers(ofIssuer: rule.issuer).filter { $0.keySet != nil }.map(\.arn)
+        withRegisteredKeys = try services.identities.providers(ofIssuer: rule.issuer).filter { $0.keySet != nil }.map(
+            \.arn)
     }
 }

@@ -18,14 +18,18 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list", abstract: "Show the allowed providers, and their keys.", discussion: "Example:\n  conclave provider list")
+            commandName: "list", abstract: "Show the allowed providers, and their keys.",
+            discussion: "Example:\n  conclave provider list")
         @OptionGroup var node: RunningNode
 
         func run() async throws {
             let json = try node.sendRequest(IssuerRequest.list)
             if node.format == .json { return FileHandles.print(json) }
             let providers = try JSONText.value(AllowedIssuers.self, from: json).providers
-            FileHandles.print(providers.isEmpty ? "No provider is allowed, so nodes fetch no keys.\n" : providers.map(\.text).joined(separator: "\n"))
+            FileHandles.print(
+                providers.isEmpty
+                    ? "No provider is allowed, so nodes fetch no keys.\n"
+                    : providers.map(\.text).joined(separator: "\n"))
         }
     }
 
@@ -42,9 +46,12 @@ struct ProviderCommands: AsyncParsableCommand {
         @Argument(help: issuerHelp)
         var issuer: String
         @OptionGroup var options: ProviderOptions
-        @Option(help: ArgumentHelp("File on every node with a bearer token for the provider, as Kubernetes needs.", valueName: "path"))
+        @Option(
+            help: ArgumentHelp(
+                "File on every node with a bearer token for the provider, as Kubernetes needs.", valueName: "path"))
         var tokenFile: String?
-        @Option(help: ArgumentHelp("Where the keys are, in place of the jwks_uri that discovery finds.", valueName: "url"))
+        @Option(
+            help: ArgumentHelp("Where the keys are, in place of the jwks_uri that discovery finds.", valueName: "url"))
         var keysUrl: String?
         @Option(help: ArgumentHelp("Time between two fetches, from 1m to 24h.", valueName: "duration"))
         var every = "\(ProviderRule.refreshSecondsDefault / 60)m"
@@ -52,18 +59,23 @@ struct ProviderCommands: AsyncParsableCommand {
         func run() async throws {
             let settings = try options.connectionSettings()
             let rule = ProviderRule(
-                issuer: issuer, hosts: settings.hosts, authorities: settings.authorities, tokenFile: tokenFile, keysURL: keysUrl,
+                issuer: issuer, hosts: settings.hosts, authorities: settings.authorities, tokenFile: tokenFile,
+                keysURL: keysUrl,
                 refreshSeconds: try DurationText.seconds(every))
             // The node validates the interval's lower limit. The rest is validated here, so that the request is small
             // enough to reach the node.
-            if let problem = rule.validationError(takesShortSchedules: true) { throw CommandFailure(description: problem) }
+            if let problem = rule.validationError(takesShortSchedules: true) {
+                throw CommandFailure(description: problem)
+            }
             try show(.allow(rule), on: node)
         }
     }
 
     struct Refresh: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "refresh", abstract: "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
+            commandName: "refresh",
+            abstract:
+                "Fetch a provider's keys now, from this node. A key that the provider has withdrawn stops working.",
             discussion: "Example:\n  conclave provider refresh https://gitlab.example.org")
         @OptionGroup var node: RunningNode
         @Argument(help: issuerHelp)
@@ -74,7 +86,8 @@ struct ProviderCommands: AsyncParsableCommand {
 
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "remove", abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
+            commandName: "remove",
+            abstract: "Stop calling a provider, and delete its fetched keys. Sessions that have begun go on.",
             discussion: "Example:\n  conclave provider remove https://gitlab.example.org")
         @OptionGroup var node: RunningNode
         @Argument(help: issuerHelp)
@@ -97,13 +110,18 @@ extension AllowedIssuer {
     fileprivate var text: String {
         let lines: [(label: String, value: String?)] =
             [
-                ("hosts", hosts.joined(separator: ", ")), ("CA", hasCa ? "its own" : "the system's"), ("token file", tokenFile),
+                ("hosts", hosts.joined(separator: ", ")), ("CA", hasCa ? "its own" : "the system's"),
+                ("token file", tokenFile),
                 ("keys from", keysUrl), ("keys", keys.isEmpty ? "none" : keys.joined(separator: ", ")),
-                ("fetched", "\(fetchedAt ?? "never")\(stale ? " (stale)" : ""), every \(refreshSeconds) s"), ("failure", failure),
+                ("fetched", "\(fetchedAt ?? "never")\(stale ? " (stale)" : ""), every \(refreshSeconds) s"),
+                ("failure", failure),
                 ("allowed by", onlyForSignIn ? "conclave sign-in enable" : nil),
             ] + withRegisteredKeys.map { ("not used by", "\($0), until: conclave access provider-keys \($0) --remove") }
         return lines.reduce(issuer + "\n") { text, line in
-            text + (line.value.map { "  \(line.label)\(String(repeating: " ", count: 13 - line.label.count))\($0.asOneLine)\n" } ?? "")
+            text
+                + (line.value.map {
+                    "  \(line.label)\(String(repeating: " ", count: 13 - line.label.count))\($0.asOneLine)\n"
+                } ?? "")
         }
     }
 }

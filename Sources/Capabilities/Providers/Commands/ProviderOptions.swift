@@ -12,9 +12,15 @@ package struct ProviderConnectionSettings: Codable, Equatable, Sendable {
 
 /// The flags of every command that allows an issuer.
 package struct ProviderOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("A host that nodes may call for this provider, besides the issuer's own. Repeatable.", valueName: "host[:port]"))
+    @Option(
+        help: ArgumentHelp(
+            "A host that nodes may call for this provider, besides the issuer's own. Repeatable.",
+            valueName: "host[:port]"))
     var allowHost: [String] = []
-    @Option(help: ArgumentHelp("PEM file with the CA of the provider's hosts. The cluster stores it. (default: the system's)", valueName: "file"))
+    @Option(
+        help: ArgumentHelp(
+            "PEM file with the CA of the provider's hosts. The cluster stores it. (default: the system's)",
+            valueName: "file"))
     var caFile: String?
 
     package init() {}
@@ -32,7 +38,9 @@ package struct ProviderOptions: ParsableArguments {
             if line == end { isInside = false }
         }
         guard !pem.isEmpty, (try? TLSContext.apiClient(trusting: pem)) != nil else {
-            throw CommandFailure(description: "'\(caFile)' holds no PEM certificates; give --ca-file the certificate of the provider's CA")
+            throw CommandFailure(
+                description:
+                    "'\(caFile)' holds no PEM certificates; give --ca-file the certificate of the provider's CA")
         }
         return ProviderConnectionSettings(hosts: allowHost, authorities: pem)
     }

@@ -12,8 +12,12 @@ package struct DiscoveryDocument: Sendable {
 
     /// - Throws: If the document is malformed or names a different issuer (section 4.3).
     init(_ text: String, of rule: ProviderRule) throws(ProviderFailure) {
-        func failure(_ problem: String) -> ProviderFailure { ProviderFailure(.badAnswer, "\(rule.discoveryURL) \(problem)") }
-        guard text.utf8.count <= Self.byteCountMax else { throw failure("answers with more than \(Self.byteCountMax >> 10) KiB") }
+        func failure(_ problem: String) -> ProviderFailure {
+            ProviderFailure(.badAnswer, "\(rule.discoveryURL) \(problem)")
+        }
+        guard text.utf8.count <= Self.byteCountMax else {
+            throw failure("answers with more than \(Self.byteCountMax >> 10) KiB")
+        }
         guard let members = try? JSONReader.read(text.utf8.span.bytes), let issuer = members["issuer"]?.text else {
             throw failure("is no JSON object with an 'issuer'; check the issuer's URL")
         }
@@ -31,7 +35,9 @@ package struct DiscoveryDocument: Sendable {
     package var userinfoEndpoint: String? { url("userinfo_endpoint") }
 
     /// Returns the strings of an array member, or nil if the document has no such array.
-    package func list(_ name: String) -> [String]? { if case .array(let values)? = members[name] { values.compactMap(\.text) } else { nil } }
+    package func list(_ name: String) -> [String]? {
+        if case .array(let values)? = members[name] { values.compactMap(\.text) } else { nil }
+    }
 
     /// Returns the member if it is an HTTPS URL, and otherwise nil.
     private func url(_ name: String) -> String? { members[name]?.text.flatMap { HTTPSURL($0) == nil ? nil : $0 } }

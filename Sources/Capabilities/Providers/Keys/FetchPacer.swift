@@ -25,19 +25,25 @@ final class FetchPacer: Sendable {
     /// - Parameter issuerInterval: Minimum time between the starts of two fetches for one issuer.
     /// - Parameter globalInterval: Minimum time between the starts of any two fetches.
     /// - Parameter waitingCountMax: Maximum number of callers waiting for one fetch. Each keeps its request in memory.
-    init(issuerInterval: Duration = .seconds(5), globalInterval: Duration = .milliseconds(100), waitingCountMax: Int = 2_048) {
+    init(
+        issuerInterval: Duration = .seconds(5), globalInterval: Duration = .milliseconds(100),
+        waitingCountMax: Int = 2_048
+    ) {
         self.issuerInterval = issuerInterval
         self.globalInterval = globalInterval
         self.waitingCountMax = waitingCountMax
     }
 
     /// Runs `fetch` when the rate limits allow, or joins an earlier caller's fetch that has not started yet.
-    func runOrJoin(for name: String, _ fetch: @escaping @Sendable () async throws(ProviderFailure) -> Void) async throws(ProviderFailure) {
+    func runOrJoin(for name: String, _ fetch: @escaping @Sendable () async throws(ProviderFailure) -> Void)
+        async throws(ProviderFailure)
+    {
         let shared: Fetch? = queues.withLock { byIssuer in
             var queue = byIssuer[name] ?? IssuerQueue()
             guard queue.waitingCount < waitingCountMax else { return nil }
             // The task is detached so that the fetch is not attributed to any caller's audit record.
-            queue.next = queue.next ?? Task.detached { [last = queue.last] in await self.run(fetch, for: name, after: last) }
+            queue.next =
+                queue.next ?? Task.detached { [last = queue.last] in await self.run(fetch, for: name, after: last) }
             queue.waitingCount += 1
             byIssuer[name] = queue
             return queue.next
@@ -47,7 +53,8 @@ final class FetchPacer: Sendable {
     }
 
     private func run(
-        _ fetch: @Sendable () async throws(ProviderFailure) -> Void, for name: String, after last: (fetch: Fetch, began: ContinuousClock.Instant)?
+        _ fetch: @Sendable () async throws(ProviderFailure) -> Void, for name: String,
+        after last: (fetch: Fetch, began: ContinuousClock.Instant)?
     ) async -> Result<Void, ProviderFailure> {
         if let last {
             _ = await last.fetch.value

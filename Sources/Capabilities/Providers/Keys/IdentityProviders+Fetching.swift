@@ -16,7 +16,9 @@ struct FetchedProviderDocuments: Sendable {
         discovery = url == nil ? try DiscoveryDocument(try await client.document(at: rule.discoveryURL), of: rule) : nil
         let keysURL = url ?? discovery?.keysURL ?? ""
         let text = try await client.document(at: keysURL)
-        do throws(JSONWebKeySetError) { keys = try JSONWebKeySet(text) } catch { throw ProviderFailure(.badAnswer, "\(keysURL): \(error)") }
+        do throws(JSONWebKeySetError) { keys = try JSONWebKeySet(text) } catch {
+            throw ProviderFailure(.badAnswer, "\(keysURL): \(error)")
+        }
     }
 
     var published: PublishedDocuments { PublishedDocuments(discovery: discovery?.text, keySet: keys.text) }
@@ -24,7 +26,9 @@ struct FetchedProviderDocuments: Sendable {
 
 extension IdentityProviders {
     /// Fetches immediately and stores the result. It is not rate-limited, so only operator requests may call it.
-    package func refresh(_ issuer: String) async throws(ProviderFailure) -> (discovery: DiscoveryDocument?, keys: JSONWebKeySet) {
+    package func refresh(_ issuer: String) async throws(ProviderFailure) -> (
+        discovery: DiscoveryDocument?, keys: JSONWebKeySet
+    ) {
         let fetched = try await fetch(issuer, through: handle, recordsAttempt: true)
         return (fetched.discovery, fetched.keys)
     }
@@ -32,7 +36,9 @@ extension IdentityProviders {
     /// - Parameter recordsAttempt: Whether to also store a failure, or the time of a fetch that found no change. False
     ///   for unauthenticated callers, so that they cannot cause these writes.
     @discardableResult
-    func fetch(_ issuer: String, through state: StateHandle, recordsAttempt: Bool) async throws(ProviderFailure) -> FetchedProviderDocuments {
+    func fetch(_ issuer: String, through state: StateHandle, recordsAttempt: Bool) async throws(ProviderFailure)
+        -> FetchedProviderDocuments
+    {
         // If the record changes during a fetch, it is unknown which result is newer. Retry, since the next fetch is
         // newer than both.
         for _ in 0..<3 {
@@ -43,9 +49,12 @@ extension IdentityProviders {
             do { fetched = try await FetchedProviderDocuments(by: rule) } catch {
                 guard !Task.isCancelled else { throw error }
                 fetchCounts.withLock { $0.failed += 1 }
-                logger.warning("the keys of a provider cannot be fetched", metadata: ["issuer": "\(rule.issuer)", "error": "\(error)"])
+                logger.warning(
+                    "the keys of a provider cannot be fetched",
+                    metadata: ["issuer": "\(rule.issuer)", "error": "\(error)"])
                 if recordsAttempt, before.failure != error.description {
-                    _ = try? await state.proposeAndWait(Command(ProviderCommand.attempted(name, basis: before.revision, failure: error.description)))
+                    _ = try? await state.proposeAndWait(
+                        Command(ProviderCommand.attempted(name, basis: before.revision, failure: error.description)))
                 }
                 throw error
             }
@@ -53,7 +62,9 @@ extension IdentityProviders {
             let hasChanged = fetched.published != before.published
             guard hasChanged || recordsAttempt else { return fetched }
             let command: ProviderCommand =
-                hasChanged ? .store(name, basis: before.revision, fetched.published) : .attempted(name, basis: before.revision, failure: nil)
+                hasChanged
+                ? .store(name, basis: before.revision, fetched.published)
+                : .attempted(name, basis: before.revision, failure: nil)
             do {
                 if try await state.proposeAndWait(Command(command)) == .done { return fetched }
             } catch { throw .unavailable(error) }

@@ -18,14 +18,17 @@ package final class IdentityProviders: Component {
     /// Parsed key sets by issuer name. They are cached because unauthenticated requests use them.
     private let keySets = Mutex<[String: JSONWebKeySet]>([:])
 
-    package init(handle: StateHandle, logger: Logger) { 
-    self.handle = handle
-    self.logger = logger }
+    package init(handle: StateHandle, logger: Logger) {
+        self.handle = handle
+        self.logger = logger
+    }
 
     package func everySecond() {}
 
     /// Whether the operator has allowed the issuer in this region.
-    package func allows(_ issuer: String) throws -> Bool { try ProviderRule.name(of: issuer).flatMap(handle.store.providerRecord) != nil }
+    package func allows(_ issuer: String) throws -> Bool {
+        try ProviderRule.name(of: issuer).flatMap(handle.store.providerRecord) != nil
+    }
 
     // MARK: Keys
 
@@ -57,7 +60,9 @@ package final class IdentityProviders: Component {
     ) async throws(ProviderFailure) -> Result<WebIdentity, WebIdentityFailure> {
         guard token.issuer == issuer else { return .failure(.invalid) }
         let keys = try await keys(for: token)
-        do throws(WebIdentityFailure) { return .success(try token.verify(by: keys, audiences: audiences)) } catch { return .failure(error) }
+        do throws(WebIdentityFailure) { return .success(try token.verify(by: keys, audiences: audiences)) } catch {
+            return .failure(error)
+        }
     }
 
     private func storedKeys(of issuer: String) throws(ProviderFailure) -> JSONWebKeySet? {
@@ -74,14 +79,20 @@ package final class IdentityProviders: Component {
     /// Returns the most recently fetched discovery document. It waits for a fetch only if there is none yet.
     package func discovery(of issuer: String) async throws(ProviderFailure) -> DiscoveryDocument {
         let rule = try rule(of: issuer)
-        if rule.keysURL == nil, try record(of: issuer).record.published?.discovery == nil { try await fetchRateLimited(issuer) }
-        guard let text = try record(of: issuer).record.published?.discovery else { throw .skipsDiscovery(issuer: issuer) }
+        if rule.keysURL == nil, try record(of: issuer).record.published?.discovery == nil {
+            try await fetchRateLimited(issuer)
+        }
+        guard let text = try record(of: issuer).record.published?.discovery else {
+            throw .skipsDiscovery(issuer: issuer)
+        }
         return try DiscoveryDocument(text, of: rule)
     }
 
     /// Throws unless nodes may call these endpoints of an issuer, to the extent that its stored discovery document
     /// names them. It makes no connection.
-    package func checkEndpoints(of issuer: String, _ endpoints: (DiscoveryDocument) -> [String?]) throws(ProviderFailure) {
+    package func checkEndpoints(of issuer: String, _ endpoints: (DiscoveryDocument) -> [String?])
+        throws(ProviderFailure)
+    {
         let rule = try rule(of: issuer)
         guard rule.keysURL == nil else { throw .skipsDiscovery(issuer: issuer) }
         guard let text = try record(of: issuer).record.published?.discovery else { return }
@@ -89,7 +100,9 @@ package final class IdentityProviders: Component {
     }
 
     /// Throws unless nodes may call the URL for this issuer. It makes no connection.
-    package func check(_ url: String, of issuer: String) throws(ProviderFailure) { _ = try rule(of: issuer).requireAllowed(url) }
+    package func check(_ url: String, of issuer: String) throws(ProviderFailure) {
+        _ = try rule(of: issuer).requireAllowed(url)
+    }
 
     /// Calls a provider endpoint: POST if there is a form, and otherwise GET.
     ///
@@ -99,7 +112,8 @@ package final class IdentityProviders: Component {
     ) async throws(ProviderFailure) -> ProviderAnswer {
         let client = ProviderClient(rule: try rule(of: issuer))
         guard callLimiter.withLock({ $0.begin(at: .now) }) else {
-            throw ProviderFailure(.busy, "this node is making too many calls to identity providers; try again in a moment")
+            throw ProviderFailure(
+                .busy, "this node is making too many calls to identity providers; try again in a moment")
         }
         defer { callLimiter.withLock { $0.end() } }
         return try await client.send(to: url, authorization: authorization, form: form)

@@ -24,7 +24,9 @@ struct KeyRefresher: LeaderTask {
                     guard begin(key, in: attempts) else { continue }
                     group.addTask {
                         _ = try? await providers.fetch(record.issuer, through: state, recordsAttempt: true)
-                        attempts.notBefore.withLock { $0[key] = .now + .seconds(min(record.refreshSeconds, Self.retrySecondsMax)) }
+                        attempts.notBefore.withLock {
+                            $0[key] = .now + .seconds(min(record.refreshSeconds, Self.retrySecondsMax))
+                        }
                     }
                 }
                 await state.sleep(.seconds(1))

@@ -14,7 +14,9 @@ extension ProviderRecord {
 
     func isStale(at now: Timestamp) -> Bool { staleSince.map { $0 <= now } ?? true }
 
-    private var staleSince: Timestamp? { fetchedAt?.adding(milliseconds: Self.staleIntervalCount * refreshSeconds * 1_000) }
+    private var staleSince: Timestamp? {
+        fetchedAt?.adding(milliseconds: Self.staleIntervalCount * refreshSeconds * 1_000)
+    }
 
     func finding(at now: Timestamp) -> Finding? {
         guard isStale(at: now) else { return nil }
@@ -26,8 +28,10 @@ extension ProviderRecord {
                 "The keys of \(issuer) have never been fetched, so its tokens are refused."
             }
         return Finding(
-            "provider-keys-stale", .warning, subject: issuer, text: effect + (failure.map { " The last attempt failed: \($0)." } ?? ""),
-            advice: "Fix the cause, then run 'conclave provider refresh' with this issuer. If it is no longer in use: 'conclave provider remove'.",
+            "provider-keys-stale", .warning, subject: issuer,
+            text: effect + (failure.map { " The last attempt failed: \($0)." } ?? ""),
+            advice:
+                "Fix the cause, then run 'conclave provider refresh' with this issuer. If it is no longer in use: 'conclave provider remove'.",
             since: staleSince, grace: fetchedAt == nil ? .seconds(15) : .zero)
     }
 }

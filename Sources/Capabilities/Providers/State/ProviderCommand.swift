@@ -36,7 +36,9 @@ extension ProviderCommand: StateCommand {
         let name = try reader.issuer()
         switch kind {
         case .allow:
-            self = .allow(name, try reader.providerRule(), try reader.optional { reader throws(DecodingFailure) in try reader.published() })
+            self = .allow(
+                name, try reader.providerRule(),
+                try reader.optional { reader throws(DecodingFailure) in try reader.published() })
         case .remove: self = .remove(name)
         case .store: self = .store(name, basis: try reader.number(), try reader.published())
         case .attempted: self = .attempted(name, basis: try reader.number(), failure: try reader.providerFailure())
@@ -67,7 +69,9 @@ extension ProviderCommand: StateCommand {
     }
 
     var level: FeatureLevel { .v0_9 }
-    func effects(in schema: Schema) -> CommandEffects { CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer) }
+    func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
+    }
 
     var revocation: Revocation? {
         switch self {
@@ -90,7 +94,9 @@ extension ProviderCommand: StateCommand {
             }
         case .store(let name, let basis, let published):
             var record = try transition.provider(name, at: basis, in: txn)
-            if record.published?.keySet != published.keySet { transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer]) }
+            if record.published?.keySet != published.keySet {
+                transition.recordSystemEvent("ProviderKeysChanged", ["issuer": record.issuer])
+            }
             record.revision = transition.index
             record.published = published
             record.fetchedAt = transition.mutation.at
@@ -111,19 +117,28 @@ extension ProviderCommand: StateCommand {
 }
 
 extension Transition {
-    fileprivate mutating func allow(_ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction) throws {
+    fileprivate mutating func allow(
+        _ name: String, _ rule: ProviderRule, _ published: PublishedDocuments?, in txn: inout WriteTransaction
+    ) throws {
         let old = try store.providerRecord(name, in: txn)
-        guard try old != nil || store.providerNames(in: txn).count < ProviderRule.countMax else { throw StoreFailure.expired }
+        guard try old != nil || store.providerNames(in: txn).count < ProviderRule.countMax else {
+            throw StoreFailure.expired
+        }
         let key = ProviderRow.rule.key(name)
         try seal(tables.cluster, key: key.span.bytes, in: &txn) { $0.write(rule) }
         let record = ProviderRecord(
-            issuer: rule.issuer, refreshSeconds: rule.refreshSeconds, revision: index, published: published ?? old?.published,
+            issuer: rule.issuer, refreshSeconds: rule.refreshSeconds, revision: index,
+            published: published ?? old?.published,
             fetchedAt: published == nil ? old?.fetchedAt : mutation.at, failure: published == nil ? old?.failure : nil)
         try save(record, as: name, in: &txn)
     }
 
-    fileprivate func provider(_ name: String, at basis: UInt64, in txn: borrowing WriteTransaction) throws -> ProviderRecord {
-        guard let record = try store.providerRecord(name, in: txn), record.revision == basis else { throw StoreFailure.expired }
+    fileprivate func provider(_ name: String, at basis: UInt64, in txn: borrowing WriteTransaction) throws
+        -> ProviderRecord
+    {
+        guard let record = try store.providerRecord(name, in: txn), record.revision == basis else {
+            throw StoreFailure.expired
+        }
         return record
     }
 

@@ -56,19 +56,27 @@ extension ByteWriter {
 extension ByteReader {
     mutating func issuer() throws(DecodingFailure) -> String { try text(max: ProviderRule.issuerByteCountMax) }
 
-    mutating func providerFailure() throws(DecodingFailure) -> String? { try optionalText(max: 4 * ProviderFailure.characterCountMax) }
+    mutating func providerFailure() throws(DecodingFailure) -> String? {
+        try optionalText(max: 4 * ProviderFailure.characterCountMax)
+    }
 
     mutating func providerRule() throws(DecodingFailure) -> ProviderRule {
         let textMax = ProviderRule.textByteCountMax
         try expect(format)
         return ProviderRule(
-            issuer: try issuer(), hosts: try list(max: ProviderRule.hostCountMax) { reader throws(DecodingFailure) in try reader.text(max: textMax) },
-            authorities: try optionalText(max: ProviderRule.authoritiesByteCountMax), tokenFile: try optionalText(max: textMax),
+            issuer: try issuer(),
+            hosts: try list(max: ProviderRule.hostCountMax) { reader throws(DecodingFailure) in
+                try reader.text(max: textMax)
+            },
+            authorities: try optionalText(max: ProviderRule.authoritiesByteCountMax),
+            tokenFile: try optionalText(max: textMax),
             keysURL: try optionalText(max: textMax), refreshSeconds: try number(), isImplied: try flag())
     }
 
     mutating func published() throws(DecodingFailure) -> PublishedDocuments {
-        PublishedDocuments(discovery: try optionalText(max: DiscoveryDocument.byteCountMax), keySet: try text(max: JSONWebKeySet.byteCountMax))
+        PublishedDocuments(
+            discovery: try optionalText(max: DiscoveryDocument.byteCountMax),
+            keySet: try text(max: JSONWebKeySet.byteCountMax))
     }
 
     mutating func providerRecord() throws(DecodingFailure) -> ProviderRecord {
@@ -76,7 +84,8 @@ extension ByteReader {
         return ProviderRecord(
             issuer: try issuer(), refreshSeconds: try number(), revision: try number(),
             published: try optional { reader throws(DecodingFailure) in try reader.published() },
-            fetchedAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() }, failure: try providerFailure())
+            fetchedAt: try optional { reader throws(DecodingFailure) in try reader.timestamp() },
+            failure: try providerFailure())
     }
 
     private mutating func optionalText(max: Int) throws(DecodingFailure) -> String? {

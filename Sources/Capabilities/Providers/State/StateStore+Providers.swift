@@ -14,10 +14,14 @@ enum ProviderRow: String {
 
 extension StateStore {
     func providerRule(_ name: String) throws -> ProviderRule? {
-        try environment.read { txn in try providerRow(.rule, name, in: txn) { reader throws(DecodingFailure) in try reader.providerRule() } }
+        try environment.read { txn in
+            try providerRow(.rule, name, in: txn) { reader throws(DecodingFailure) in try reader.providerRule() }
+        }
     }
 
-    func providerRecord(_ name: String) throws -> ProviderRecord? { try environment.read { txn in try providerRecord(name, in: txn) } }
+    func providerRecord(_ name: String) throws -> ProviderRecord? {
+        try environment.read { txn in try providerRecord(name, in: txn) }
+    }
 
     func providerRecord(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> ProviderRecord? {
         try providerRow(.record, name, in: txn) { reader throws(DecodingFailure) in try reader.providerRecord() }

@@ -5,9 +5,11 @@ package import Secrets
 package import State
 
 extension Call {
-    package func secretOfOtherAccount(_ text: String, member: String, than own: AccountID) throws(APIError) -> SecretARN {
+    package func secretOfOtherAccount(_ text: String, member: String, than own: AccountID) throws(APIError) -> SecretARN
+    {
         guard case .arn(let arn) = SecretIdentifier(text, in: services.scope), arn.account != own else {
-            throw APIError(.invalidParameter, "\(member) must be the complete ARN of a secret in another account of this Region.")
+            throw APIError(
+                .invalidParameter, "\(member) must be the complete ARN of a secret in another account of this Region.")
         }
         return arn
     }
@@ -16,13 +18,17 @@ extension Call {
     /// changes to that one too.
     package func accountReplication(of record: SecretRecord) throws(APIError) -> Reply<AccountReplication?> {
         guard let known = try store.runQuery({ try $0.accountReplication(of: record) }) else { return .now(nil) }
-        return try withAPIErrors { () throws(StateFailure) in try state.read(known.linkedARN.secretKey) { try $0.accountReplication(of: record) } }
+        return try withAPIErrors { () throws(StateFailure) in
+            try state.read(known.linkedARN.secretKey) { try $0.accountReplication(of: record) }
+        }
     }
 
     /// See ``AccountReplication/policy``. Call this only after the secret has been read.
     package func managedPolicy(of secret: SecretARN) throws(APIError) -> String? {
         let address = SecretAddress(key: secret.secretKey, suffix: secret.suffix)
-        return try store.runQuery { store in try store.record(at: address).flatMap { try store.accountReplication(of: $0) } }?.policy
+        return try store.runQuery { store in
+            try store.record(at: address).flatMap { try store.accountReplication(of: $0) }
+        }?.policy
     }
 }
 
@@ -55,7 +61,9 @@ extension AccountReplication {
             let scope = ARNScope(partition: linkedARN.partition, region: linkedARN.region)
             json.member(
                 "StatusMessage",
-                "Replication failed: " + result.reason(key: kmsKeyID, at: scope.kmsARN(account: isPrimary ? linkedARN.account : account, "")))
+                "Replication failed: "
+                    + result.reason(
+                        key: kmsKeyID, at: scope.kmsARN(account: isPrimary ? linkedARN.account : account, "")))
         }
         json.endObject()
         if isPrimary { json.endArray() }

@@ -29,32 +29,44 @@ package enum AssociateCrossAccountReplica: SecretOperation {
     }
 
     static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
-        [RequiredPermission("secretsmanager:GetSecretValue"), RequiredPermission("iam:PassRole", on: input.roleARN)].compactMap { $0 }
+        [RequiredPermission("secretsmanager:GetSecretValue"), RequiredPermission("iam:PassRole", on: input.roleARN)]
+            .compactMap { $0 }
     }
 
-    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput> {
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput>
+    {
         try call.requireLive(secret).flatMap { primary throws(APIError) -> Reply<Outcome> in
             guard primary.account == call.account else {
-                throw APIError(.invalidRequest, "You must call this operation from the account that owns the primary secret.")
+                throw APIError(
+                    .invalidRequest, "You must call this operation from the account that owns the primary secret.")
             }
-            let arn = try call.secretOfOtherAccount(input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
+            let arn = try call.secretOfOtherAccount(
+                input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
             return try call.read { _ in () }.flatMap { _ throws(APIError) -> Reply<Outcome> in
-                let key = try checkKeys(of: primary, try authorizedReplica(arn, of: primary, call), role: input.roleARN, call)
-                return call.state.relying(on: key).propose(.accountReplica(.associate(primary.reference, replica: arn, role: input.roleARN)))
+                let key = try checkKeys(
+                    of: primary, try authorizedReplica(arn, of: primary, call), role: input.roleARN, call)
+                return call.state.relying(on: key).propose(
+                    .accountReplica(.associate(primary.reference, replica: arn, role: input.roleARN)))
             }
-        }.map { outcome throws(APIError) in AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: "InProgress") }
+        }.map { outcome throws(APIError) in
+            AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: "InProgress")
+        }
     }
 
     /// Returns the replica if its policies allow the caller. A secret that does not name the primary gives the same
     /// error as a missing one, so its existence is not revealed.
-    private static func authorizedReplica(_ arn: SecretARN, of primary: SecretRecord, _ call: Call) throws(APIError) -> SecretRecord {
+    private static func authorizedReplica(_ arn: SecretARN, of primary: SecretRecord, _ call: Call) throws(APIError)
+        -> SecretRecord
+    {
         let address = SecretAddress(key: arn.secretKey, suffix: arn.suffix)
         guard let replica = try call.store.runQuery({ try $0.record(at: address) }),
             let link = try call.store.runQuery({ try $0.accountReplication(of: replica) }),
-            link.linkedARN == call.arn(of: primary), let document = link.policy, let protection = try call.store.runQuery({ try $0.protection(of: address) })
+            link.linkedARN == call.arn(of: primary), let document = link.policy,
+            let protection = try call.store.runQuery({ try $0.protection(of: address) })
         else { throw RegionFailure.notItsReplica.apiError }
         guard let managed = try? Policy(stored: document, for: .resource) else { throw .internalFailure }
-        let resource = Resource.secret(.local(address), id: arn.description, facts: call.services.identities.facts(of: protection))
+        let resource = Resource.secret(
+            .local(address), id: arn.description, facts: call.services.identities.facts(of: protection))
         var check = try call.services.authorizer.check(resource, call)
         check.policy = Policy(managed, and: check.policy)
         try check.require(Action(AccountReplication.acceptAction))
@@ -64,7 +76,9 @@ package enum AssociateCrossAccountReplica: SecretOperation {
     /// Checks that the caller, and the role if there is one, may use both secrets' KMS keys.
     ///
     /// - Returns: The replica's key.
-    private static func checkKeys(of primary: SecretRecord, _ replica: SecretRecord, role: String?, _ call: Call) throws(APIError) -> LoadedKey? {
+    private static func checkKeys(of primary: SecretRecord, _ replica: SecretRecord, role: String?, _ call: Call)
+        throws(APIError) -> LoadedKey?
+    {
         let versions = primary.versions.isEmpty ? [Call.keyValidationVersionID] : primary.versions.map(\.id)
         let encryptions = try ReplicationKeyPermission.encrypting(versions, for: replica, call.services)
         guard !encryptions.isEmpty else { throw .keyNotAllowed }
@@ -73,7 +87,9 @@ package enum AssociateCrossAccountReplica: SecretOperation {
         if let role {
             guard let assumed = try ReplicationRole(role, for: call.arn(of: primary), call.services) else {
                 throw APIError(
-                    .invalidParameter, "Secrets Manager can't assume \(role). Name a role of your account that trusts \(ReplicationRole.service).")
+                    .invalidParameter,
+                    "Secrets Manager can't assume \(role). Name a role of your account that trusts \(ReplicationRole.service)."
+                )
             }
             guard try assumed.isAllowed(rights) else { throw .keyNotAllowed }
         }
@@ -98,11 +114,15 @@ enum DisassociateCrossAccountReplica: SecretOperation {
         }
     }
 
-    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput> {
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<AssociationOutput>
+    {
         try call.requireLive(secret).flatMap { primary throws(APIError) -> Reply<Outcome> in
-            let arn = try call.secretOfOtherAccount(input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
+            let arn = try call.secretOfOtherAccount(
+                input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
             return try call.change(secret) { .accountReplica(.disassociate($0, replica: arn)) }
-        }.map { outcome throws(APIError) in AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: nil) }
+        }.map { outcome throws(APIError) in
+            AssociationOutput(arn: try SecretOutput(outcome).arn, replica: input.replicaARN, status: nil)
+        }
     }
 }
 

@@ -4,25 +4,40 @@ extension RegionFailure: APIRefusal {
     package var apiError: APIError {
         switch self {
         case .regionNotFound(let region):
-            APIError(.invalidParameter, "Invalid replica region. This cluster is not paired with another one for \(region).")
+            APIError(
+                .invalidParameter, "Invalid replica region. This cluster is not paired with another one for \(region).")
         case .isReplica:
-            APIError(.invalidParameter, "Operation not permitted on a replica secret. Call must be made in primary secret's region.")
+            APIError(
+                .invalidParameter,
+                "Operation not permitted on a replica secret. Call must be made in primary secret's region.")
         case .notReplica: APIError(.invalidParameter, "Operation not permitted on a primary/standalone secret.")
         case .isPrimary:
-            APIError(.invalidParameter, "Operation not permitted on a primary secret. Call must be made in replica secret's region.")
+            APIError(
+                .invalidParameter,
+                "Operation not permitted on a primary secret. Call must be made in replica secret's region.")
         case .hasReplicas(let arn, let regions):
-            APIError(.invalidParameter, "You can't delete secret \(arn) that still has replica regions [\(regions.joined(separator: ", "))].")
+            APIError(
+                .invalidParameter,
+                "You can't delete secret \(arn) that still has replica regions [\(regions.joined(separator: ", "))].")
         // AWS's texts for these four are not known.
         case .isAccountReplica:
-            APIError(.invalidRequest, "Operation not permitted on a cross-account replica secret. Call StopReplicationToReplica first.")
+            APIError(
+                .invalidRequest,
+                "Operation not permitted on a cross-account replica secret. Call StopReplicationToReplica first.")
         case .hasAccountReplica:
-            APIError(.invalidRequest, "You can't delete a secret that has a cross-account replica. Call DisassociateCrossAccountReplica first.")
+            APIError(
+                .invalidRequest,
+                "You can't delete a secret that has a cross-account replica. Call DisassociateCrossAccountReplica first."
+            )
         case .secondAccountReplica: APIError(.limitExceeded, "A secret can have at most one cross-account replica.")
-        case .notItsReplica: APIError(.invalidRequest, "CrossAccountReplicaARN names no cross-account replica of this secret.")
+        case .notItsReplica:
+            APIError(.invalidRequest, "CrossAccountReplicaARN names no cross-account replica of this secret.")
         case .homeIs(let region): .accountIsReadOnly(home: region)
-        case .tooManyReplicas: APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")
+        case .tooManyReplicas:
+            APIError(.limitExceeded, "You've exceeded the number of regions that a secret can be replicated to.")
         // These failures come only from operator and cross-region commands, never from an API call.
-        case .ownRegion, .regionTaken, .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded: .internalFailure
+        case .ownRegion, .regionTaken, .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded:
+            .internalFailure
         }
     }
 }

@@ -88,7 +88,9 @@ enum RemoveRegionsFromReplication: SecretOperation {
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<ReplicasOutput> {
         try call.requireLive(secret).flatMap { record throws(APIError) in
             guard record.replication != nil else {
-                return .now(ReplicasOutput(arn: call.arn(of: record).description, replicas: ReplicationStatus(of: record, at: call.now)))
+                return .now(
+                    ReplicasOutput(
+                        arn: call.arn(of: record).description, replicas: ReplicationStatus(of: record, at: call.now)))
             }
             return try call.changeReplicas(of: secret) { .removeReplicas($0, regions: input.regions) }
         }

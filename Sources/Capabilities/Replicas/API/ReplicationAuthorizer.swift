@@ -12,7 +12,9 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
 
     package func allows(_ requester: [UInt8], toOverwrite secret: SecretProtection) throws -> Bool {
         let scope = ARNScope(partition: secret.arn.partition, region: secret.arn.region)
-        guard let caller = ReplicationRequester.decode(requester, in: scope), let rights = try rights(of: caller.principal) else { return false }
+        guard let caller = ReplicationRequester.decode(requester, in: scope),
+            let rights = try rights(of: caller.principal)
+        else { return false }
         let facts = services.identities.facts(of: secret)
         // Fail closed: a policy that this release cannot parse may contain a Deny.
         guard secret.policy == nil || facts.policy != nil else { return false }
@@ -20,7 +22,9 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
     }
 
     package func isRoot(_ requester: [UInt8], of account: AccountID) -> Bool {
-        guard let principal = ReplicationRequester.decode(requester, in: services.scope)?.principal else { return false }
+        guard let principal = ReplicationRequester.decode(requester, in: services.scope)?.principal else {
+            return false
+        }
         return principal.isRoot && principal.account == account.description
     }
 
@@ -33,6 +37,7 @@ package struct ReplicationAuthorizer: OverwriteAuthorizer {
     private func rights(of principal: Principal) throws -> CallerRights? {
         let directory = services.identities
         guard let id = AccountID(principal.account), let account = try directory.current(id) else { return nil }
-        return try CallerRightsCache(directory).rights(of: principal, in: account, sourceAccount: try directory.sourceAccount(of: principal))
+        return try CallerRightsCache(directory).rights(
+            of: principal, in: account, sourceAccount: try directory.sourceAccount(of: principal))
     }
 }

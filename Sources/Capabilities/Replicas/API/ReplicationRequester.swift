@@ -14,7 +14,9 @@ struct ReplicationRequester: RequestOrigin {
 
     /// Overwriting a secret amounts to writing or deleting it. Either permission is enough, and a Deny on any action
     /// that does either blocks it.
-    private static let grantingActions = [Action("secretsmanager:PutSecretValue"), Action("secretsmanager:DeleteSecret")]
+    private static let grantingActions = [
+        Action("secretsmanager:PutSecretValue"), Action("secretsmanager:DeleteSecret"),
+    ]
     private static let denyingActions = grantingActions + [Action("secretsmanager:UpdateSecret")]
 
     let principal: Principal
@@ -30,7 +32,9 @@ struct ReplicationRequester: RequestOrigin {
         bytes.write(now.millisecondsSince1970)
         bytes.write(optional: sourceAddress) { $0.write($1) }
         for header in [userAgent, referer] {
-            bytes.write(optional: header) { $0.write(String(decoding: $1.utf8.prefix(Self.headerBytesMax), as: UTF8.self)) }
+            bytes.write(optional: header) {
+                $0.write(String(decoding: $1.utf8.prefix(Self.headerBytesMax), as: UTF8.self))
+            }
         }
         return bytes
     }
@@ -41,7 +45,8 @@ struct ReplicationRequester: RequestOrigin {
         }
         func decide(_ action: Action) -> Decision {
             rights.policies.decide(
-                AccessRequest(caller: rights.caller, action: action, resource: secret.name), resourcePolicy: secret.policy, context: facts.value)
+                AccessRequest(caller: rights.caller, action: action, resource: secret.name),
+                resourcePolicy: secret.policy, context: facts.value)
         }
         for action in Self.denyingActions where decide(action).isForbidden { return false }
         return Self.grantingActions.contains { decide($0).isAllowed }
@@ -51,7 +56,8 @@ struct ReplicationRequester: RequestOrigin {
 extension ReplicationRequester {
     init(_ call: Call, in region: String) {
         self.init(
-            principal: call.principal, now: call.now, region: region, sourceAddress: call.sourceAddress, userAgent: call.userAgent,
+            principal: call.principal, now: call.now, region: region, sourceAddress: call.sourceAddress,
+            userAgent: call.userAgent,
             referer: call.referer)
     }
 
@@ -60,7 +66,9 @@ extension ReplicationRequester {
     static func decode(_ bytes: [UInt8], in scope: ARNScope) -> ReplicationRequester? {
         try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) -> ReplicationRequester in
             try reader.expect(format)
-            guard let principal = Principal.decode(try reader.field(), partition: scope.partition) else { throw .unknownValue }
+            guard let principal = Principal.decode(try reader.field(), partition: scope.partition) else {
+                throw .unknownValue
+            }
             return ReplicationRequester(
                 principal: principal, now: Timestamp(millisecondsSince1970: try reader.number()), region: scope.region,
                 sourceAddress: try reader.optional { reader throws(DecodingFailure) in try reader.text() },
@@ -84,7 +92,9 @@ extension Call {
         let rights = try services.authorizer.rights(of: self)
         request.isForced = request.targets.allSatisfy { place in
             guard Region.isValidName(place.region) else { return false }
-            let secret = SecretFacts(missing: SecretAddress(key: key), in: ARNScope(partition: services.scope.partition, region: place.region))
+            let secret = SecretFacts(
+                missing: SecretAddress(key: key),
+                in: ARNScope(partition: services.scope.partition, region: place.region))
             return ReplicationRequester(self, in: place.region).canOverwrite(secret, rights)
         }
         return request

@@ -40,12 +40,17 @@ package struct ReplicationStatus: Sendable {
     }
 
     private func status(of replica: SecretReplication.Replica) -> (status: String, message: String?) {
-        if case .failed(let result) = replica.status { return ("Failed", "Replication failed: \(result.reason(for: replica, of: secret))") }
+        if case .failed(let result) = replica.status {
+            return ("Failed", "Replication failed: \(result.reason(for: replica, of: secret))")
+        }
         guard let since = replica.pendingSince else {
             return replica.status == .inSync ? ("InSync", "Replication succeeded") : ("InProgress", nil)
         }
         guard since.adding(milliseconds: Self.pendingTimeoutMilliseconds) < now else { return ("InProgress", nil) }
-        return ("Failed", "Replication failed: Region \(replica.region) has not taken the last change yet. It is tried again until it does.")
+        return (
+            "Failed",
+            "Replication failed: Region \(replica.region) has not taken the last change yet. It is tried again until it does."
+        )
     }
 }
 
@@ -55,7 +60,8 @@ extension DeliveryResult {
         let account = secret?.account.description ?? ""
         switch self {
         case .nameTaken: return "Secret name \(secret?.name.rawValue ?? "") already exists in region \(replica.region)."
-        case .overwriteDenied: return Self.nameTaken.reason(for: replica, of: secret) + " The caller is not authorized to overwrite it."
+        case .overwriteDenied:
+            return Self.nameTaken.reason(for: replica, of: secret) + " The caller is not authorized to overwrite it."
         case .overwriteUndecided:
             return Self.nameTaken.reason(for: replica, of: secret)
                 + " Until that region has finished its upgrade, only the account's root can overwrite it."
@@ -64,7 +70,8 @@ extension DeliveryResult {
         case .diskLow: return "A disk in region \(replica.region) is low. The value is sent again when there is room."
         case .noAccount: return "Account \(account) does not exist in region \(replica.region)."
         case .superseded:
-            return "Region \(replica.region) had the primary. Its operator decides whether it follows: conclave region rejoin."
+            return
+                "Region \(replica.region) had the primary. Its operator decides whether it follows: conclave region rejoin."
         case .done, .incomplete, .detached, .takenOver: return "The replica is being made anew."
         }
     }
@@ -77,11 +84,16 @@ extension DeliveryResult {
         let arn = key.map { KMSKeyID.arn(of: $0, at: arnPrefix) } ?? "the replica's key"
         let failure: KeyFailure
         switch self {
-        case .unreadable: return "Secrets Manager can't decrypt the secret value: A KMS key of the primary is disabled, pending deletion or deleted."
-        case .keyDenied: return "The replication role can't be assumed, or lacks kms:Decrypt on the primary's key or kms:Encrypt on the replica's."
+        case .unreadable:
+            return
+                "Secrets Manager can't decrypt the secret value: A KMS key of the primary is disabled, pending deletion or deleted."
+        case .keyDenied:
+            return
+                "The replication role can't be assumed, or lacks kms:Decrypt on the primary's key or kms:Encrypt on the replica's."
         case .keyDisabled: failure = .disabled(arn: arn)
         case .keyPendingDeletion: failure = .pendingDeletion(arn: arn)
-        default: failure = .notFound(arn.contains(":alias/") ? "Alias \(arn) is not found." : "Key '\(arn)' does not exist")
+        default:
+            failure = .notFound(arn.contains(":alias/") ? "Alias \(arn) is not found." : "Key '\(arn)' does not exist")
         }
         // The request ID is fixed: no request has failed, and an unchanged status must keep its text because Terraform
         // compares it.

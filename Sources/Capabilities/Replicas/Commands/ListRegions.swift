@@ -15,12 +15,16 @@ struct ListRegions: AdminQuery {
         guard !viewer.seesCluster else { return list }
         // Redact everything that DescribeCluster does not show. A problem's text may name accounts and secrets.
         for index in list.regions.indices {
-            list.regions[index].problem = list.regions[index].problem.map { _ in "has a problem; the cluster's operator sees which" }
+            list.regions[index].problem = list.regions[index].problem.map { _ in
+                "has a problem; the cluster's operator sees which"
+            }
             list.regions[index].pendingAccounts = nil
             list.regions[index].endpoints = []
         }
         return list
     }
 
-    func send(_ node: AdminClient) throws -> RegionList { try JSONText.value(RegionList.self, from: try node.sendRequest(RegionRequest.list)) }
+    func send(_ node: AdminClient) throws -> RegionList {
+        try JSONText.value(RegionList.self, from: try node.sendRequest(RegionRequest.list))
+    }
 }

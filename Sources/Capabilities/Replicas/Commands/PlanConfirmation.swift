@@ -16,10 +16,14 @@ struct PlanConfirmation: ParsableArguments {
     var plan: String?
 
     /// - Parameter request: Builds the request from whether it is confirmed and the ID of the confirmed plan.
-    func run<Body: RegionPlan>(_ type: Body.Type, typing word: String, _ node: RunningNode, _ request: (Bool, String?) -> RegionRequest) throws {
+    func run<Body: RegionPlan>(
+        _ type: Body.Type, typing word: String, _ node: RunningNode, _ request: (Bool, String?) -> RegionRequest
+    ) throws {
         var confirmedPlan = plan?.trimmed
         if confirmedPlan != nil {
-            guard confirmation.acceptsLoss else { throw CommandFailure(description: "--plan goes with --accept-data-loss") }
+            guard confirmation.acceptsLoss else {
+                throw CommandFailure(description: "--plan goes with --accept-data-loss")
+            }
             // A node that returns no plan ID would ignore `--plan`.
             guard try JSONText.value(Body.self, from: try node.sendRequest(request(false, nil))).plan != nil else {
                 throw CommandFailure(description: "the node's release does not know --plan; upgrade it first")

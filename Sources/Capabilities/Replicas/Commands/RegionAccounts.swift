@@ -26,18 +26,28 @@ struct RegionAccounts: Codable, Sendable {
         promotion = shared.home?.promotion ?? 0
         sharedWith = shared.home?.followers ?? []
         isSuperseded = shared.home?.isSuperseded ?? false
-        accounts = shared.accounts.map { Row(account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested) }
+        accounts = shared.accounts.map {
+            Row(account: $0.description, state: $1 == nil ? .own : $1 == .follows ? .follows : .contested)
+        }
     }
 
     var contested: [String] { accounts.filter { $0.state == .contested }.map(\.account) }
 
     var text: String {
-        guard let home else { return "The accounts are this region's own. 'conclave region accounts --help' says how to share them.\n" }
+        guard let home else {
+            return "The accounts are this region's own. 'conclave region accounts --help' says how to share them.\n"
+        }
         var text = TextTable.text(["ACCOUNT", "STATE"], accounts.map { [$0.account, $0.state.rawValue] })
         text += "Region \(home) is home to the accounts" + (promotion > 0 ? ", by promotion \(promotion). " : ". ")
-        text += sharedWith.isEmpty ? "It has not shared them yet.\n" : "It shares them with \(sharedWith.joined(separator: ", ")).\n"
-        if isSuperseded { return text + "It has taken over from this one. No account can be changed here until: conclave region rejoin \(home)\n" }
+        text +=
+            sharedWith.isEmpty
+            ? "It has not shared them yet.\n" : "It shares them with \(sharedWith.joined(separator: ", ")).\n"
+        if isSuperseded {
+            return text
+                + "It has taken over from this one. No account can be changed here until: conclave region rejoin \(home)\n"
+        }
         if contested.isEmpty { return text }
-        return text + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
+        return text
+            + "A contested account has identities of its own here, and does not follow until: conclave region accounts replace ACCOUNT\n"
     }
 }

@@ -5,8 +5,10 @@ internal import Operator
 /// `conclave region accounts ...`
 struct RegionAccountsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "accounts", abstract: "Have the same accounts, users, roles, policies and access keys in several regions.",
-        discussion: "One region is their home: run 'share' there. The others hold them read-only: run 'follow' in each.",
+        commandName: "accounts",
+        abstract: "Have the same accounts, users, roles, policies and access keys in several regions.",
+        discussion:
+            "One region is their home: run 'share' there. The others hold them read-only: run 'follow' in each.",
         subcommands: [Show.self, Share.self, Follow.self, Replace.self, Leave.self])
 
     struct Show: AsyncParsableCommand {
@@ -20,7 +22,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Share: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "share", abstract: "Make this region the home of the accounts, and send them to a paired region.",
+            commandName: "share",
+            abstract: "Make this region the home of the accounts, and send them to a paired region.",
             discussion: """
                 The region gets every access key, root keys too. With them its operators can read and change all secrets here.
 
@@ -33,7 +36,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.shareAccounts(with: region.trimmed))
-            node.printSuccess("Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
+            node.printSuccess(
+                "Region \(region.trimmed) gets the accounts, once it follows this one: conclave region accounts follow")
         }
     }
 
@@ -53,13 +57,16 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.followAccounts(of: region.trimmed))
-            node.printSuccess("The accounts that region \(region.trimmed) shares will arrive. To see them: conclave region accounts show")
+            node.printSuccess(
+                "The accounts that region \(region.trimmed) shares will arrive. To see them: conclave region accounts show"
+            )
         }
     }
 
     struct Replace: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "replace", abstract: "Replace the identities that a contested account has here with those of the home region.",
+            commandName: "replace",
+            abstract: "Replace the identities that a contested account has here with those of the home region.",
             discussion: "Example:\n  conclave region accounts replace 123456789012 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The account, 12 digits.")
@@ -69,7 +76,8 @@ struct RegionAccountsCommands: AsyncParsableCommand {
         func run() async throws {
             try confirmation.run(typing: account, node.format) { isConfirmed in
                 guard isConfirmed else {
-                    let plan = "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
+                    let plan =
+                        "The users, groups, roles and policies of the account \(account) here will be lost. Its secrets and root keys stay.\n"
                     return FileHandles.print(node.format == .json ? "{\"done\":false}\n" : plan)
                 }
                 _ = try node.sendRequest(RegionRequest.replaceAccount(account))
@@ -80,13 +88,16 @@ struct RegionAccountsCommands: AsyncParsableCommand {
 
     struct Leave: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "leave", abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
+            commandName: "leave",
+            abstract: "Stop sending and receiving accounts. The accounts here stay as they are, and can be changed.",
             discussion: "Example:\n  conclave region accounts leave --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.leaveAccounts)
-            node.printSuccess("The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there.")
+            node.printSuccess(
+                "The accounts are this region's own. Keys that were shared go on working in each region until they are deactivated there."
+            )
         }
     }
 }

@@ -10,18 +10,22 @@ internal import Operator
 /// machine.
 struct RegionCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "region", abstract: "Pair this cluster with those of other regions, so that secrets can be replicated there.",
+        commandName: "region",
+        abstract: "Pair this cluster with those of other regions, so that secrets can be replicated there.",
         subcommands: [
-            Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self, RegionAccountsCommands.self,
+            Token.self, Add.self, List.self, Pause.self, Resume.self, Remove.self, Promote.self, Rejoin.self,
+            RegionAccountsCommands.self,
             ReplacedSecretsCommands.self,
         ])
 
     struct Token: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "token", abstract: "Tokens that pair two regions.", subcommands: [Create.self])
+        static let configuration = CommandConfiguration(
+            commandName: "token", abstract: "Tokens that pair two regions.", subcommands: [Create.self])
 
         struct Create: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                commandName: "create", abstract: "Create a token that pairs one other cluster. The token is shown once.",
+                commandName: "create",
+                abstract: "Create a token that pairs one other cluster. The token is shown once.",
                 discussion: """
                     Put the token into a file in the other region that only its owner can read, and run there:
                     conclave region add REGION --endpoint HOST:PORT --token-file FILE
@@ -34,7 +38,11 @@ struct RegionCommands: AsyncParsableCommand {
             @Option(help: "How long the token is valid: a number with s, m, h or d, up to 30d.")
             var validFor = "1h"
 
-            func run() async throws { try node.show(tokenIn: try node.sendRequest(RegionRequest.createToken(validSeconds: try DurationText.seconds(validFor)))) }
+            func run() async throws {
+                try node.show(
+                    tokenIn: try node.sendRequest(
+                        RegionRequest.createToken(validSeconds: try DurationText.seconds(validFor))))
+            }
         }
     }
 
@@ -55,7 +63,9 @@ struct RegionCommands: AsyncParsableCommand {
         var region: String
         @Option(
             name: .customLong("endpoint"),
-            help: ArgumentHelp("Peer addresses of that region's nodes, as seen from here, separated by commas.", valueName: "host:port,..."))
+            help: ArgumentHelp(
+                "Peer addresses of that region's nodes, as seen from here, separated by commas.",
+                valueName: "host:port,..."))
         var endpoints: String
         @Option(help: "File with a token that was made there: conclave region token create.")
         var tokenFile: String
@@ -67,18 +77,24 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let token = try Self.readToken(tokenFile)
-            let own = try ownEndpoint.map { $0.trimmed.lowercased() == "none" ? [] : try Self.parseAddresses($0, "--own-endpoint") }
+            let own = try ownEndpoint.map {
+                $0.trimmed.lowercased() == "none" ? [] : try Self.parseAddresses($0, "--own-endpoint")
+            }
             let pairing = RegionPairing(
-                region: region.trimmed, endpoints: try Self.parseAddresses(endpoints, "--endpoint"), ownEndpoints: own, tokenKey: token.key.hex,
+                region: region.trimmed, endpoints: try Self.parseAddresses(endpoints, "--endpoint"), ownEndpoints: own,
+                tokenKey: token.key.hex,
                 authority: token.authority.hex)
             _ = try node.sendRequest(RegionRequest.add(pairing))
-            node.printSuccess("This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions.")
+            node.printSuccess(
+                "This cluster and that of region \(region.trimmed) are paired. Secrets can have replicas in both directions."
+            )
         }
 
         private static func parseAddresses(_ text: String, _ option: String) throws(CommandFailure) -> [String] {
             var addresses: [String] = []
             for part in text.split(separator: ",") {
-                do throws(InvalidValue) { addresses.append(try SettingParser.address(String(part)).description) } catch {
+                do throws(InvalidValue) { addresses.append(try SettingParser.address(String(part)).description) } catch
+                {
                     throw CommandFailure(description: "'\(part)' (\(option)) \(error)")
                 }
             }
@@ -90,7 +106,8 @@ struct RegionCommands: AsyncParsableCommand {
             let text = try PrivateFile.readText(file)
             guard let token = RegionToken(text: text) else {
                 throw CommandFailure(
-                    description: "the content of '\(file)' is not a token of a region; the other cluster makes one with: conclave region token create"
+                    description:
+                        "the content of '\(file)' is not a token of a region; the other cluster makes one with: conclave region token create"
                 )
             }
             return token
@@ -105,13 +122,18 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let list = try await options.connect().send(ListRegions())
-            if options.format == .json { FileHandles.print(JSONText.line(list)) } else { FileHandles.print(coloured: list.text) }
+            if options.format == .json {
+                FileHandles.print(JSONText.line(list))
+            } else {
+                FileHandles.print(coloured: list.text)
+            }
         }
     }
 
     struct Pause: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "pause", abstract: "Pause replication to a region until 'resume'. Changes are queued meanwhile.",
+            commandName: "pause",
+            abstract: "Pause replication to a region until 'resume'. Changes are queued meanwhile.",
             discussion: "Example:\n  conclave region pause eu-west-1 --data-dir /var/lib/conclave")
         @OptionGroup var node: RunningNode
         @Argument(help: "The region.")
@@ -119,7 +141,8 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             _ = try node.sendRequest(RegionRequest.setPaused(true, region: region.trimmed))
-            node.printSuccess("Region \(region.trimmed) gets no changes until: conclave region resume \(region.trimmed)")
+            node.printSuccess(
+                "Region \(region.trimmed) gets no changes until: conclave region resume \(region.trimmed)")
         }
     }
 
@@ -140,7 +163,8 @@ struct RegionCommands: AsyncParsableCommand {
     struct Rejoin: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "rejoin",
-            abstract: "When this region is back after a loss: have its secrets and accounts follow the region that took them over.",
+            abstract:
+                "When this region is back after a loss: have its secrets and accounts follow the region that took them over.",
             discussion: """
                 The plan lists the secrets, their versions that never arrived there, and those that are removed here.
 
@@ -150,7 +174,10 @@ struct RegionCommands: AsyncParsableCommand {
         @OptionGroup var node: RunningNode
         @Argument(help: "The region that took over.")
         var region: String
-        @Flag(help: "Remove the versions that the other region has no label on. Otherwise they stay here, and can be read by their ids.")
+        @Flag(
+            help:
+                "Remove the versions that the other region has no label on. Otherwise they stay here, and can be read by their ids."
+        )
         var discardHistory = false
         @OptionGroup var confirmation: PlanConfirmation
 
@@ -165,7 +192,8 @@ struct RegionCommands: AsyncParsableCommand {
     struct Promote: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "promote",
-            abstract: "After the loss of a region: take over its secrets that have replicas here, and the accounts if it was their home.",
+            abstract:
+                "After the loss of a region: take over its secrets that have replicas here, and the accounts if it was their home.",
             discussion: """
                 The other regions follow by themselves. For one secret, use StopReplicationToReplica.
 
@@ -179,7 +207,9 @@ struct RegionCommands: AsyncParsableCommand {
 
         func run() async throws {
             let region = region.trimmed
-            try confirmation.run(RegionPromotion.self, typing: region, node) { .promote(from: region, acceptsLoss: $0, plan: $1) }
+            try confirmation.run(RegionPromotion.self, typing: region, node) {
+                .promote(from: region, acceptsLoss: $0, plan: $1)
+            }
         }
     }
 
@@ -200,8 +230,10 @@ struct RegionCommands: AsyncParsableCommand {
             let answer = try node.sendRequest(RegionRequest.remove(region: region.trimmed))
             // Nodes of release 0.8.0 send no response body.
             let count = (try? JSONText.value(RegionRemoval.self, from: answer))?.droppedChanges ?? 0
-            let dropped = "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
-            node.printSuccess("Region \(region.trimmed) is removed here. Remove this one there, too." + (count > 0 ? dropped : ""))
+            let dropped =
+                "\nPending changes that it will never get: \(count). Rights that these revoke still hold there."
+            node.printSuccess(
+                "Region \(region.trimmed) is removed here. Remove this one there, too." + (count > 0 ? dropped : ""))
         }
     }
 }
@@ -210,6 +242,10 @@ extension RunningNode {
     /// Sends the request and prints the response body as JSON or text.
     func show<Body: Codable>(_ request: RegionRequest, _ text: (Body) -> String) throws {
         let answer = try sendRequest(request)
-        if format == .json { FileHandles.print(answer) } else { FileHandles.print(text(try JSONText.value(Body.self, from: answer))) }
+        if format == .json {
+            FileHandles.print(answer)
+        } else {
+            FileHandles.print(text(try JSONText.value(Body.self, from: answer)))
+        }
     }
 }

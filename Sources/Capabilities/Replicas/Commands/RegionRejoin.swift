@@ -26,7 +26,8 @@ struct RegionRejoin: RegionPlan, Sendable {
         self.region = region
         secrets = rejoin.secrets.map {
             Secret(
-                account: $0.account.description, name: $0.secret.name.rawValue, lostVersions: $0.undelivered.map(\.rawValue),
+                account: $0.account.description, name: $0.secret.name.rawValue,
+                lostVersions: $0.undelivered.map(\.rawValue),
                 removedVersions: $0.removed.map(\.rawValue), keptVersionCount: $0.keptCount)
         }
         accounts = rejoin.accounts.map(\.description)
@@ -37,7 +38,9 @@ struct RegionRejoin: RegionPlan, Sendable {
 
     var text: String {
         let count = secrets.count == 1 ? "1 secret" : "\(secrets.count) secrets"
-        let identities = accounts.map { "The users, roles and policies of the account \($0) will be as region \(region) has them.\n" }.joined()
+        let identities = accounts.map {
+            "The users, roles and policies of the account \($0) will be as region \(region) has them.\n"
+        }.joined()
         if isDone {
             let removesVersions = secrets.contains { $0.removedVersions?.isEmpty != true }
             return (removesVersions ? table : "") + "\(count) here will follow region \(region).\n" + identities

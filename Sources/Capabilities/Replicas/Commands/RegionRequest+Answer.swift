@@ -15,7 +15,8 @@ extension RegionRequest {
                 return AdminHandler.Answer(json: RegionList(regions: rows))
             case .createToken(let seconds):
                 let expiresAt = try AdminHandler.tokenExpiry(validSeconds: seconds)
-                return AdminHandler.Answer(token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
+                return AdminHandler.Answer(
+                    token: try await handler.createToken(expiresAt: expiresAt).text(), expiresAt: expiresAt)
             case .add(let pairing): try await pairing.perform(by: handler)
             case .setPaused(let isPaused, let region): try await handler.setPaused(isPaused, region)
             case .remove(let region):
@@ -27,9 +28,13 @@ extension RegionRequest {
             case .replaceAccount(let number): try await handler.replaceAccount(number)
             case .leaveAccounts: try await handler.leaveAccounts()
             case .promote(let region, let acceptsLoss, let approvedPlanID):
-                let plan = acceptsLoss ? try await handler.promote(from: region, plan: approvedPlanID) : try await handler.promotionPlan(from: region)
+                let plan =
+                    acceptsLoss
+                    ? try await handler.promote(from: region, plan: approvedPlanID)
+                    : try await handler.promotionPlan(from: region)
                 let promotion = RegionPromotion(
-                    region: region, number: plan.number, replicas: plan.replicas.count, movesHome: plan.movesHome, followers: plan.followers,
+                    region: region, number: plan.number, replicas: plan.replicas.count, movesHome: plan.movesHome,
+                    followers: plan.followers,
                     unpaired: plan.unpaired, isPromoted: acceptsLoss, plan: RegionHandler.id(ofPlan: plan.digest))
                 return AdminHandler.Answer(json: promotion)
             case .rejoin(let region, let acceptsLoss, let discardsHistory, let approvedPlanID):
@@ -54,11 +59,14 @@ extension RegionRequest {
 
 extension RegionPairing {
     fileprivate func perform(by handler: RegionHandler) async throws {
-        guard let key = Digest(hex: tokenKey.utf8.span.bytes), let authority = Digest(hex: authority.utf8.span.bytes) else {
-            throw CommandFailure(description: "this command and the node are from different releases; use the node's own executable")
+        guard let key = Digest(hex: tokenKey.utf8.span.bytes), let authority = Digest(hex: authority.utf8.span.bytes)
+        else {
+            throw CommandFailure(
+                description: "this command and the node are from different releases; use the node's own executable")
         }
         try await handler.add(
-            region, endpoints: endpoints.compactMap(NodeAddress.init), ownEndpoints: ownEndpoints?.compactMap(NodeAddress.init),
+            region, endpoints: endpoints.compactMap(NodeAddress.init),
+            ownEndpoints: ownEndpoints?.compactMap(NodeAddress.init),
             token: (key, authority))
     }
 }

@@ -37,11 +37,15 @@ enum RegionRequest: AdminRequest {
         case .list, .accounts: nil
         case .createToken(let seconds): AuditFields(.write, "CreateRegionToken", ["validSeconds": "\(seconds)"])
         case .add(let pairing): AuditFields(.write, "AddRegion", ["region": pairing.region])
-        case .setPaused(let isPaused, let region): AuditFields(.write, isPaused ? "PauseRegion" : "ResumeRegion", ["region": region])
+        case .setPaused(let isPaused, let region):
+            AuditFields(.write, isPaused ? "PauseRegion" : "ResumeRegion", ["region": region])
         case .remove(let region): AuditFields(.write, "RemoveRegion", ["region": region])
-        case .promote(let region, let isMeant, _): AuditFields(isMeant ? .write : .read, "PromoteRegion", ["from": region])
+        case .promote(let region, let isMeant, _):
+            AuditFields(isMeant ? .write : .read, "PromoteRegion", ["from": region])
         case .rejoin(let region, let isMeant, let discardsHistory, _):
-            AuditFields(isMeant ? .write : .read, "RejoinRegion", ["region": region, "discardHistory": discardsHistory == true ? "true" : nil])
+            AuditFields(
+                isMeant ? .write : .read, "RejoinRegion",
+                ["region": region, "discardHistory": discardsHistory == true ? "true" : nil])
         case .replacedSecrets: AuditFields(.read, "ListReplacedSecrets")
         case .restoreReplaced(let arn): AuditFields(.write, "RestoreReplacedSecret", ["secret": arn])
         case .shareAccounts(let region): AuditFields(.write, "ShareAccounts", ["with": region])
@@ -72,14 +76,26 @@ struct RegionPromotion: RegionPlan, Sendable {
     var text: String {
         guard replicas > 0 || movesHome else { return "Nothing here follows region \(region).\n" }
         let secrets = replicas == 1 ? "1 secret" : "\(replicas) secrets"
-        var lines = ["Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."]
-        if movesHome { lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.") }
-        lines += followers.map { "Region \($0) will follow this one: labels, tags and policies there become as they are here." }
-        lines += unpaired.map { "Region \($0) follows \(region) too, and will not follow this one: the two are not paired." }
-        if replicas > 0 { lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.") }
+        var lines = [
+            "Promotion \(number): this region \(isPromoted ? "has taken" : "will take") over \(secrets) from region \(region)."
+        ]
+        if movesHome {
+            lines.append("It \(isPromoted ? "is" : "will be") home to the accounts, and shares all that it has.")
+        }
+        lines += followers.map {
+            "Region \($0) will follow this one: labels, tags and policies there become as they are here."
+        }
+        lines += unpaired.map {
+            "Region \($0) follows \(region) too, and will not follow this one: the two are not paired."
+        }
+        if replicas > 0 {
+            lines.append("A promotion switches the rotation of these secrets off. RotateSecret here switches it on.")
+        }
         if !isPromoted {
             lines.append("Changes that have not arrived here are lost.")
-            lines.append("If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first.")
+            lines.append(
+                "If \(region) is only cut off, it still accepts writes until the link is back: stop its programs first."
+            )
         }
         return lines.map { $0 + "\n" }.joined()
     }
@@ -136,14 +152,18 @@ struct RegionList: Codable, Sendable {
             let record = overview.record
             region = record.region.name
             clusterId = record.region.clusterID
-            state = record.isPaused ? .paused : overview.problem != nil ? .waits : record.region.endpoints.isEmpty ? .dials : .linked
+            state =
+                record.isPaused
+                ? .paused : overview.problem != nil ? .waits : record.region.endpoints.isEmpty ? .dials : .linked
             problem = overview.problem
             needsRejoin = overview.needsRejoin
             pendingChanges = overview.lag.changeCount
             pendingAccounts = overview.lag.accountCount
             lagSeconds = overview.lag.seconds
             endpoints = record.region.endpoints.map(\.description)
-            promotion = record.promotion.map { Takeover(number: $0.number, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text) }
+            promotion = record.promotion.map {
+                Takeover(number: $0.number, at: UTCTime(millisecondsSince1970: $0.at.millisecondsSince1970).text)
+            }
         }
 
         var colour: ColouredText.Colour {
@@ -159,10 +179,13 @@ struct RegionList: Codable, Sendable {
     var regions: [Row]
 
     var text: ColouredText {
-        guard !regions.isEmpty else { return "No region is paired with this one. 'conclave region token create --help' says how to begin.\n" }
+        guard !regions.isEmpty else {
+            return "No region is paired with this one. 'conclave region token create --help' says how to begin.\n"
+        }
         let rows = regions.map { row in
             [
-                row.region, row.needsRejoin == true ? "rejoin" : row.state.rawValue, "\(row.pendingChanges)", "\(Int(row.lagSeconds)) s",
+                row.region, row.needsRejoin == true ? "rejoin" : row.state.rawValue, "\(row.pendingChanges)",
+                "\(Int(row.lagSeconds)) s",
                 row.endpoints.isEmpty ? "-" : row.endpoints.joined(separator: ", "),
             ]
         }
@@ -170,11 +193,15 @@ struct RegionList: Codable, Sendable {
         let accounts = regions.filter { $0.pendingAccounts ?? 0 > 0 }.map { row in
             "Changes of accounts wait for \(row.region): keys and rights that were revoked here still work there.\n"
         }
-        let promotions = regions.compactMap { row in row.promotion.map { "Promotion \($0.number) took over from \(row.region) at \($0.at).\n" } }
+        let promotions = regions.compactMap { row in
+            row.promotion.map { "Promotion \($0.number) took over from \(row.region) at \($0.at).\n" }
+        }
         let rejoins = regions.filter { $0.needsRejoin == true }.map { row in
             "Region \(row.region) has taken over, and this region serves old values. Run: conclave region rejoin \(row.region)\n"
         }
-        let table = TextTable.coloured(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) { $1 == 1 ? regions[$0].colour : nil }
+        let table = TextTable.coloured(["REGION", "STATE", "WAITING", "LAG", "ENDPOINTS"], rows) {
+            $1 == 1 ? regions[$0].colour : nil
+        }
         return "\(table)\((rejoins + problems + accounts + promotions).joined())"
     }
 }

@@ -8,7 +8,8 @@ internal import State
 /// `conclave region replaced ...`
 struct ReplacedSecretsCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "replaced", abstract: "Restore secrets that a forced replica has overwritten. They are kept for 30 days.",
+        commandName: "replaced",
+        abstract: "Restore secrets that a forced replica has overwritten. They are kept for 30 days.",
         subcommands: [List.self, Restore.self])
 
     struct List: AsyncParsableCommand {
@@ -62,6 +63,7 @@ struct ReplacedSecrets: Codable, Sendable {
     var text: String {
         guard !secrets.isEmpty else { return "No replaced secret is in its recovery window.\n" }
         return TextTable.text(
-            ["SECRET", "REPLACED BY", "AT", "KEPT UNTIL"], secrets.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
+            ["SECRET", "REPLACED BY", "AT", "KEPT UNTIL"],
+            secrets.map { [$0.arn, $0.replacedBy, $0.replacedAt, $0.deletionDate] })
     }
 }

@@ -22,7 +22,8 @@ package struct LocalClusterContext: Sendable {
 
     /// - Parameter credential: Returns the TLS credential that this node currently presents to other nodes.
     package init(
-        _ state: ReplicatedState, overwriteAuthorizer: (any OverwriteAuthorizer)? = nil, clock: @escaping @Sendable () -> Timestamp,
+        _ state: ReplicatedState, overwriteAuthorizer: (any OverwriteAuthorizer)? = nil,
+        clock: @escaping @Sendable () -> Timestamp,
         credential: @escaping @Sendable () async throws -> Credential
     ) {
         self.overwriteAuthorizer = overwriteAuthorizer
@@ -45,12 +46,15 @@ package struct LocalClusterContext: Sendable {
     /// Describes this cluster to other regions. Returns nil if this node has not caught up yet.
     func regionInfo() throws -> Region? {
         guard let cluster = try store.clusterRecord() else { return nil }
-        return Region(name: cluster.region, clusterID: store.keyring.clusterID, authorityPEM: cluster.trustedPEM, endpoints: try endpoints())
+        return Region(
+            name: cluster.region, clusterID: store.keyring.clusterID, authorityPEM: cluster.trustedPEM,
+            endpoints: try endpoints())
     }
 
     /// The peer addresses of this cluster's active nodes.
     func endpoints() throws -> [NodeAddress] {
-        Array(try store.nodes().filter { $0.state == .active }.map(\.peerAddress).prefix(StateLimits.regionEndpointsMax))
+        Array(
+            try store.nodes().filter { $0.state == .active }.map(\.peerAddress).prefix(StateLimits.regionEndpointsMax))
     }
 
     /// This cluster's membership, as reported to another region. Empty while that region is paused, because this
@@ -69,7 +73,8 @@ package struct LocalClusterContext: Sendable {
     }
 
     func greetingRequest(to region: RegionRecord) throws -> GreetingRequest {
-        GreetingRequest(members: try members(for: region), level: try store.level(), authorities: try authorityUpdate(for: region))
+        GreetingRequest(
+            members: try members(for: region), level: try store.level(), authorities: try authorityUpdate(for: region))
     }
 
     /// Stores the membership that a region reported, if it is newer than the stored one.

@@ -33,7 +33,9 @@ package struct RegionHandler: Sendable {
     package func createToken(expiresAt: Timestamp) async throws -> RegionToken {
         guard let cluster = try localCluster.store.clusterRecord() else { throw RegionAdminFailure.notCaughtUp }
         let token = RegionToken.make(authority: try Certificate(pem: cluster.authorityPEM))
-        try check(try await localCluster.change(.createToken(key: token.key, expiresAt: expiresAt)), "the token cannot be made")
+        try check(
+            try await localCluster.change(.createToken(key: token.key, expiresAt: expiresAt)),
+            "the token cannot be made")
         return token
     }
 
@@ -44,26 +46,37 @@ package struct RegionHandler: Sendable {
     ///   - ownEndpoints: Where that region can dial this cluster. Nil for the peer addresses; empty if it cannot.
     ///   - token: `RegionToken.key`, and the CA hash from the token.
     package func add(
-        _ region: String, endpoints: [NodeAddress], ownEndpoints: [NodeAddress]?, token: (key: Digest, authority: Digest)
+        _ region: String, endpoints: [NodeAddress], ownEndpoints: [NodeAddress]?,
+        token: (key: Digest, authority: Digest)
     ) async throws {
         guard var localInfo = try localCluster.regionInfo() else { throw RegionAdminFailure.notCaughtUp }
         try checkName(region)
         guard max(endpoints.count, ownEndpoints?.count ?? 0) <= StateLimits.regionEndpointsMax else {
-            throw RegionAdminFailure(description: "a region has \(StateLimits.regionEndpointsMax) addresses at most; some of its nodes will do")
+            throw RegionAdminFailure(
+                description:
+                    "a region has \(StateLimits.regionEndpointsMax) addresses at most; some of its nodes will do")
         }
-        guard region != localInfo.name else { throw RegionAdminFailure(description: "'\(region)' is this cluster's own region; give that of the other one") }
+        guard region != localInfo.name else {
+            throw RegionAdminFailure(
+                description: "'\(region)' is this cluster's own region; give that of the other one")
+        }
         if let ownEndpoints { localInfo.endpoints = ownEndpoints }
-        let pairing = PairingClient(region: region, token: token.key, authority: token.authority, caller: localInfo, group: group)
+        let pairing = PairingClient(
+            region: region, token: token.key, authority: token.authority, caller: localInfo, group: group)
         var remote = try await pairing.pair(endpoints)
         remote.endpoints = remote.endpoints.merged(with: endpoints)
         let configured = ConfiguredEndpoints(remote: endpoints, local: ownEndpoints)
-        try check(try await localCluster.change(.pair(remote, token: nil, given: configured)), "the other cluster knows this one now, but not the other way round")
-        localCluster.logger.notice("paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])
+        try check(
+            try await localCluster.change(.pair(remote, token: nil, given: configured)),
+            "the other cluster knows this one now, but not the other way round")
+        localCluster.logger.notice(
+            "paired with a region", metadata: ["region": "\(region)", "cluster": "\(remote.clusterID)"])
     }
 
     package func setPaused(_ isPaused: Bool, _ region: String) async throws {
         try checkName(region)
-        try check(try await localCluster.change(.setPaused(isPaused, region: region)), "region '\(region)' stays as it is")
+        try check(
+            try await localCluster.change(.setPaused(isPaused, region: region)), "region '\(region)' stays as it is")
     }
 
     /// - Returns: The pending changes that the region will never receive.
@@ -81,7 +94,9 @@ package struct RegionHandler: Sendable {
         try await localCluster.handle.catchUp()
         return try await withThrowingTaskGroup { group in
             for record in try localCluster.store.regions() { group.addTask { try await overview(record) } }
-            return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.record.region.name < $1.record.region.name }
+            return try await group.reduce(into: []) { $0.append($1) }.sorted {
+                $0.record.region.name < $1.record.region.name
+            }
         }
     }
 
@@ -93,7 +108,9 @@ package struct RegionHandler: Sendable {
             }
         }
         let lag = try RegionLag(of: record.region.name, in: localCluster.store, at: localCluster.clock())
-        return Overview(record: record, lag: lag, problem: problem, needsRejoin: try localCluster.store.successors()[record.region.name] != nil)
+        return Overview(
+            record: record, lag: lag, problem: problem,
+            needsRejoin: try localCluster.store.successors()[record.region.name] != nil)
     }
 
     // MARK: Failover
@@ -121,9 +138,14 @@ package struct RegionHandler: Sendable {
         guard !replicas.isEmpty || plan.movesHome else { return plan }
         localCluster.logger.notice(
             "an operator promotes the replicas of a region",
-            metadata: ["region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.number)", "moves_home": "\(plan.movesHome)"])
+            metadata: [
+                "region": "\(region)", "count": "\(replicas.count)", "promotion": "\(plan.number)",
+                "moves_home": "\(plan.movesHome)",
+            ])
         if try localCluster.store.region(region) != nil {
-            try check(try await localCluster.change(.beginPromotion(from: region, number: plan.number)), "nothing is taken over")
+            try check(
+                try await localCluster.change(.beginPromotion(from: region, number: plan.number)),
+                "nothing is taken over")
         }
         for start in stride(from: 0, to: replicas.count, by: Self.promotionBatchSize) {
             try await withThrowingTaskGroup { group in
@@ -149,18 +171,25 @@ package struct RegionHandler: Sendable {
     /// - Parameter approvedID: The ID of the plan that the operator approved; nil accepts the current plan.
     /// - Returns: The plan that was executed.
     @discardableResult
-    package func rejoin(_ region: String, keepingHistory: Bool = true, plan approvedID: String? = nil) async throws -> RejoinPlan {
+    package func rejoin(_ region: String, keepingHistory: Bool = true, plan approvedID: String? = nil) async throws
+        -> RejoinPlan
+    {
         for _ in 0..<Self.rejoinAttemptsMax {
             let plan = try await rejoinPlan(region, keepingHistory: keepingHistory)
             try checkPlan(plan.digest, is: approvedID)
-            let checked = RegionCommand.rejoinAsPlanned(region: region, plan: plan.digest, keepsHistory: plan.keepsHistory)
-            let outcome = try await localCluster.change(try localCluster.store.level() >= .v0_9 ? checked : .rejoin(region: region))
+            let checked = RegionCommand.rejoinAsPlanned(
+                region: region, plan: plan.digest, keepsHistory: plan.keepsHistory)
+            let outcome = try await localCluster.change(
+                try localCluster.store.level() >= .v0_9 ? checked : .rejoin(region: region))
             if outcome == .failed(.accessChanged) { continue }
             try check(outcome, "nothing follows region '\(region)'")
-            localCluster.logger.notice("an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
+            localCluster.logger.notice(
+                "an operator set secrets to follow the region that took them over", metadata: ["region": "\(region)"])
             return plan
         }
-        throw RegionAdminFailure(description: "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
+        throw RegionAdminFailure(
+            description:
+                "region '\(region)' is still taking secrets over, and nothing was changed; try again in a moment")
     }
 
     /// The short plan ID that is shown to operators.
@@ -168,12 +197,15 @@ package struct RegionHandler: Sendable {
 
     private func checkPlan(_ digest: Digest, is approvedID: String?) throws(RegionAdminFailure) {
         guard let approvedID, approvedID != Self.id(ofPlan: digest) else { return }
-        throw RegionAdminFailure(description: "the plan is not the one that you agreed to, and nothing was changed; run the command again to read it")
+        throw RegionAdminFailure(
+            description:
+                "the plan is not the one that you agreed to, and nothing was changed; run the command again to read it")
     }
 
     func checkName(_ region: String) throws(RegionAdminFailure) {
         guard Region.isValidName(region) else {
-            throw RegionAdminFailure(description: "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
+            throw RegionAdminFailure(
+                description: "invalid region name: use up to 64 lower-case letters, digits and hyphens, like eu-west-1")
         }
     }
 
@@ -183,10 +215,12 @@ package struct RegionHandler: Sendable {
         let reason: String =
             switch failure.regionFailure {
             case .regionNotFound(let name): "no region '\(name)' is paired; 'conclave region list' shows those that are"
-            case .regionTaken(let name): "another cluster is paired as '\(name)'; remove that one first: conclave region remove \(name)"
+            case .regionTaken(let name):
+                "another cluster is paired as '\(name)'; remove that one first: conclave region remove \(name)"
             case .ownRegion: "it is this cluster's own region"
             case .tooManyTokens: "too many tokens are waiting to be used; use them or let them expire"
-            case .homeIs(let name): "region '\(name)' is home to the accounts; 'conclave region accounts leave' ends that here"
+            case .homeIs(let name):
+                "region '\(name)' is home to the accounts; 'conclave region accounts leave' ends that here"
             case .tooManyReplicas: "they are shared with too many regions"
             case nil where failure == .accountNotFound:
                 "the home region has sent no such account; 'conclave region accounts show' lists those that it has"
@@ -197,5 +231,6 @@ package struct RegionHandler: Sendable {
 }
 
 extension RegionAdminFailure {
-    fileprivate static let notCaughtUp = RegionAdminFailure(description: "this node has not caught up with the cluster yet; try again in a moment")
+    fileprivate static let notCaughtUp = RegionAdminFailure(
+        description: "this node has not caught up with the cluster yet; try again in a moment")
 }

@@ -54,12 +54,15 @@ extension StateStore {
     ///   ``DeliveryResult/incomplete``.
     package func compare(_ remoteDigest: CopyDigest, from region: String) throws -> DeliveryResult {
         try environment.read { txn in
-            guard let record = try record(SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
+            guard
+                let record = try record(
+                    SecretKey(account: remoteDigest.account, name: remoteDigest.secret.name), in: txn),
                 case .replica(let origin)? = try replication(of: record.number, in: txn), origin.region == region,
                 case .usable(let key) = try replicaKey(of: record, in: txn)
             else { return .incomplete }
             var content = try content(of: record, in: txn) { _ in false }
-            for copied in content.versions where try matchingVersion(of: record, sameAs: copied, under: key, in: txn) == nil { return .incomplete }
+            for copied in content.versions
+            where try matchingVersion(of: record, sameAs: copied, under: key, in: txn) == nil { return .incomplete }
             content.request = origin.request
             content.promotion = origin.promotion
             content.siblings = origin.siblings

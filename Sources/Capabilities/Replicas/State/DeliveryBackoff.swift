@@ -8,11 +8,16 @@ package struct DeliveryBackoff: Sendable {
     package init() {}
 
     package mutating func add(_ delivery: PendingDelivery) {
-        let pause = secrets[delivery.number].flatMap { $0.position == delivery.position ? min($0.pause * 2, Self.delayMax) : nil } ?? .seconds(1)
+        let pause =
+            secrets[delivery.number].flatMap {
+                $0.position == delivery.position ? min($0.pause * 2, Self.delayMax) : nil
+            } ?? .seconds(1)
         secrets[delivery.number] = (delivery.position, pause, .now + pause)
     }
 
     package mutating func remove(_ delivery: PendingDelivery) { secrets[delivery.number] = nil }
 
-    func isBackingOff(_ number: UInt64, at position: UInt64) -> Bool { secrets[number].map { $0.position == position && $0.until > .now } ?? false }
+    func isBackingOff(_ number: UInt64, at position: UInt64) -> Bool {
+        secrets[number].map { $0.position == position && $0.until > .now } ?? false
+    }
 }

@@ -105,7 +105,8 @@ struct DeliveryRow: Equatable {
             default: throw .unknownValue
             }
             return DeliveryRow(
-                position: position, since: since, key: SecretKey(account: account, name: secret.name), suffix: secret.suffix, kind: kind)
+                position: position, since: since, key: SecretKey(account: account, name: secret.name),
+                suffix: secret.suffix, kind: kind)
         }
     }
 }
@@ -156,7 +157,9 @@ package struct Settlement: Equatable, Sendable {
         self.result = result == .nameTaken || result == .superseded ? delivery.overwriteRefusal ?? result : result
     }
 
-    fileprivate init(number: UInt64, position: UInt64, isWhole: Bool, request: UInt64, valuesThrough: UInt64?, result: DeliveryResult) {
+    fileprivate init(
+        number: UInt64, position: UInt64, isWhole: Bool, request: UInt64, valuesThrough: UInt64?, result: DeliveryResult
+    ) {
         self.number = number
         self.position = position
         self.isWhole = isWhole
@@ -181,6 +184,7 @@ extension ByteReader {
     mutating func settlement() throws(DecodingFailure) -> Settlement {
         Settlement(
             number: try number(), position: try number(), isWhole: try flag(), request: try number(),
-            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() }, result: try deliveryResult())
+            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() },
+            result: try deliveryResult())
     }
 }

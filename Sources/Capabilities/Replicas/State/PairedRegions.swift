@@ -20,18 +20,25 @@ struct PairedRegions: PairedClusters {
 
     /// Deletes the pairing tokens inherited from the original cluster.
     func separateFromOriginal(_ store: StateStore, in txn: inout WriteTransaction) throws {
-        for token in try store.regionTokens(in: txn) { _ = try store.tables.regions.raw.delete(token.key.span.bytes, in: &txn) }
+        for token in try store.regionTokens(in: txn) {
+            _ = try store.tables.regions.raw.delete(token.key.span.bytes, in: &txn)
+        }
     }
 
     func all(in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster] {
-        try store.regions(in: txn).map { PairedCluster(name: $0.region.name, clusterID: $0.region.clusterID, isPaused: $0.isPaused) }
+        try store.regions(in: txn).map {
+            PairedCluster(name: $0.region.name, clusterID: $0.region.clusterID, isPaused: $0.isPaused)
+        }
     }
 
     func clusterID(of name: String, in transition: Transition, _ txn: borrowing WriteTransaction) throws -> String {
         try transition.region(name, in: txn).region.clusterID
     }
 
-    func trust(_ pem: String, for name: String, replacing known: Digest, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    func trust(
+        _ pem: String, for name: String, replacing known: Digest, in transition: inout Transition,
+        _ txn: inout WriteTransaction
+    ) throws {
         var record = try transition.region(name, in: txn)
         guard Digest(ofBundle: record.region.authorityPEM) == known else { throw StoreFailure.expired }
         record.region.authorityPEM = pem
@@ -44,7 +51,9 @@ struct PairedRegions: PairedClusters {
         return try home.followers.filter { (try store.level(ofRegion: $0) ?? .v0_1) < level }
     }
 
-    func accountHome(namedBy failure: StoreFailure) -> String? { if case .refusal(RegionFailure.homeIs(let home)) = failure { home } else { nil } }
+    func accountHome(namedBy failure: StoreFailure) -> String? {
+        if case .refusal(RegionFailure.homeIs(let home)) = failure { home } else { nil }
+    }
 }
 
 extension AuthorityRotation {

@@ -10,11 +10,14 @@ import State
 
 extension StateStore {
     /// Decrypts the values of a pending delivery.
-    package func decryptDelivery(_ delivery: PendingDelivery, withAuthors: Bool = false) throws -> SecretCopy<SecretBytes> {
+    package func decryptDelivery(_ delivery: PendingDelivery, withAuthors: Bool = false) throws -> SecretCopy<
+        SecretBytes
+    > {
         let arn = scope.arn(account: delivery.copy.account, delivery.copy.secret)
         return try delivery.copy.mapValues(keepingAuthors: withAuthors) { version, value in
             try valueCipher.plaintext(
-                of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn, under: try material(of: value))
+                of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn,
+                under: try material(of: value))
         }
     }
 
@@ -31,7 +34,8 @@ extension StateStore {
     private func keyName(for copy: SecretCopy<SecretBytes>) throws -> String? {
         if case .stored(let content) = copy.change, !content.keepsKey { return content.kmsKeyID }
         return try environment.read { txn -> String? in
-            guard let found = try record(of: scope.arn(account: copy.account, copy.secret), in: txn), found.hasOwnKey else { return nil }
+            guard let found = try record(of: scope.arn(account: copy.account, copy.secret), in: txn), found.hasOwnKey
+            else { return nil }
             // A local secret that the replica replaces does not pass on its key.
             return try replication(of: found.number, in: txn)?.primaryRegion == nil ? nil : found.kmsKeyID
         }
@@ -40,7 +44,8 @@ extension StateStore {
     func encrypt(_ copy: SecretCopy<SecretBytes>, under material: KeyMaterial?) -> SecretCopy<ReplicaValue> {
         let arn = scope.arn(account: copy.account, copy.secret)
         return copy.mapValues { version, value in
-            let new = valueCipher.newVersion(version.id, (version.kind, value), of: arn, at: version.createdAt, under: material)
+            let new = valueCipher.newVersion(
+                version.id, (version.kind, value), of: arn, at: version.createdAt, under: material)
             return ReplicaValue(value: new.value, fingerprint: new.fingerprint, expiry: new.expiry)
         }
     }

@@ -15,7 +15,9 @@ struct PromotionRank: Comparable {
     /// not cause an overflow trap.
     var nextPromotion: UInt32 { min(promotion, .max - 1) + 1 }
 
-    static func < (left: PromotionRank, right: PromotionRank) -> Bool { (left.promotion, left.region) < (right.promotion, right.region) }
+    static func < (left: PromotionRank, right: PromotionRank) -> Bool {
+        (left.promotion, left.region) < (right.promotion, right.region)
+    }
 }
 
 /// The stored record of this region's takeover from another region.
@@ -58,5 +60,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func promotion() throws(DecodingFailure) -> Promotion { Promotion(number: try number(), at: try timestamp()) }
+    mutating func promotion() throws(DecodingFailure) -> Promotion {
+        Promotion(number: try number(), at: try timestamp())
+    }
 }

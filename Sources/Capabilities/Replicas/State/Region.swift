@@ -79,7 +79,8 @@ extension RegionRecord {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return RegionRecord(
-                region: try reader.region(), given: try reader.configuredEndpoints(), members: try reader.regionMembers(), isPaused: try reader.flag(),
+                region: try reader.region(), given: try reader.configuredEndpoints(),
+                members: try reader.regionMembers(), isPaused: try reader.flag(),
                 session: try reader.number(), history: try reader.number(), theirHistory: try reader.number(),
                 promotion: try reader.optional { reader throws(DecodingFailure) in try reader.promotion() })
         }
@@ -115,7 +116,8 @@ struct RegionTokenRecord: Equatable, Sendable {
         self = try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             try reader.expect(Self.format)
             return RegionTokenRecord(
-                key: try reader.digest(), expiresAt: try reader.timestamp(), clusterID: try reader.optionalText(max: StateLimits.clusterIDBytesMax))
+                key: try reader.digest(), expiresAt: try reader.timestamp(),
+                clusterID: try reader.optionalText(max: StateLimits.clusterIDBytesMax))
         }
     }
 }
@@ -145,12 +147,15 @@ extension ByteReader {
 
     mutating func region() throws(DecodingFailure) -> Region {
         Region(
-            name: try regionName(), clusterID: try text(max: StateLimits.clusterIDBytesMax), authorityPEM: try text(max: StateLimits.certificateBytesMax),
+            name: try regionName(), clusterID: try text(max: StateLimits.clusterIDBytesMax),
+            authorityPEM: try text(max: StateLimits.certificateBytesMax),
             endpoints: try storedEndpoints())
     }
 
     mutating func configuredEndpoints() throws(DecodingFailure) -> ConfiguredEndpoints {
-        ConfiguredEndpoints(remote: try storedEndpoints(), local: try optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
+        ConfiguredEndpoints(
+            remote: try storedEndpoints(),
+            local: try optional { reader throws(DecodingFailure) in try reader.storedEndpoints() })
     }
 
     mutating func storedEndpoints() throws(DecodingFailure) -> [NodeAddress] {

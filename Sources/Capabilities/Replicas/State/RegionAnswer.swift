@@ -11,7 +11,9 @@ package enum RegionAnswer: Equatable, Sendable {
 }
 
 extension Outcome {
-    static func session(_ session: UInt64, history: UInt64) -> Outcome { .answer(RegionAnswer.session(session, history: history)) }
+    static func session(_ session: UInt64, history: UInt64) -> Outcome {
+        .answer(RegionAnswer.session(session, history: history))
+    }
     static func deliveries(_ results: [DeliveryResult]) -> Outcome { .answer(RegionAnswer.deliveries(results)) }
 
     /// Nil for every other outcome.
@@ -30,7 +32,10 @@ extension RegionAnswer: StateAnswer {
         switch Tag(rawValue: UInt8(tag)) {
         case .session: self = .session(try reader.number(), history: try reader.number())
         case .deliveries:
-            self = .deliveries(try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.deliveryResult() })
+            self = .deliveries(
+                try reader.list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                    try reader.deliveryResult()
+                })
         case nil: throw .unknownValue
         }
     }

@@ -179,23 +179,32 @@ extension ByteReader {
         case .promote: return .promote(try reference())
         case .takeOver: return .takeOver(try reference())
         case .rejoin: return .rejoin(region: try regionName())
-        case .rejoinAsPlanned: return .rejoinAsPlanned(region: try regionName(), plan: try digest(), keepsHistory: try flag())
+        case .rejoinAsPlanned:
+            return .rejoinAsPlanned(region: try regionName(), plan: try digest(), keepsHistory: try flag())
         case .restoreReplaced: return .restoreReplaced(try reference())
         case .settleAccounts:
             let region = try regionName()
             return .settleAccounts(
-                region: region, try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.pendingAccount() })
+                region: region,
+                try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                    try reader.pendingAccount()
+                })
         case .beginSession: return .beginSession(from: try regionName())
         case .changeHistory: return .changeHistory(of: try regionName(), to: try number())
         case .deliver:
             let region = try regionName()
             let session = try number(UInt64.self)
-            let copies = try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.replicaCopy() }
+            let copies = try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                try reader.replicaCopy()
+            }
             return .deliver(from: region, session: session, copies)
         case .settle:
             let region = try regionName()
             return .settle(
-                region: region, try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in try reader.settlement() })
+                region: region,
+                try list(max: StateLimits.deliveriesPerBatchMax) { reader throws(DecodingFailure) in
+                    try reader.settlement()
+                })
         }
     }
 
@@ -225,11 +234,14 @@ extension ByteReader {
     }
 
     /// Reads a secret's other replicas, of which there is at most one fewer than the limit.
-    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Target] { try replicaTargets(max: StateLimits.replicasPerSecretMax - 1) }
+    mutating func siblings() throws(DecodingFailure) -> [ReplicaRequest.Target] {
+        try replicaTargets(max: StateLimits.replicasPerSecretMax - 1)
+    }
 
     private mutating func replicaTargets(max: Int) throws(DecodingFailure) -> [ReplicaRequest.Target] {
         try list(max: max) { reader throws(DecodingFailure) in
-            ReplicaRequest.Target(region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))
+            ReplicaRequest.Target(
+                region: try reader.regionName(), kmsKeyID: try reader.optionalText(max: StateLimits.kmsKeyIDBytesMax))
         }
     }
 }

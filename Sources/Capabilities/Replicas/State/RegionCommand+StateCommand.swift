@@ -17,10 +17,12 @@ extension RegionCommand: StateCommand {
 
     package var level: FeatureLevel {
         switch self {
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .remove, .beginPromotion, .accounts, .removeReplicas, .promote, .takeOver,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .remove, .beginPromotion, .accounts,
+            .removeReplicas, .promote, .takeOver,
             .rejoin, .beginSession, .changeHistory:
             .v0_5
-        case .createSecret(let command, let request): request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
+        case .createSecret(let command, let request):
+            request.requester == nil ? max(command.version?.level ?? .v0_1, .v0_5) : .v0_9
         case .addReplicas(_, let request): request.requester == nil ? .v0_5 : .v0_9
         case .deliver(_, _, let copies): copies.map { $0.hasExpiryOrAuthor ? .v0_9 : $0.level }.max() ?? .v0_5
         case .settle(_, let settlements): settlements.contains(where: \.result.isOverwriteRefusal) ? .v0_9 : .v0_5
@@ -34,14 +36,18 @@ extension RegionCommand: StateCommand {
         case .accounts(.store): CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
         case .deliver(_, _, let copies):
             CommandEffects(
-                resource: nil, others: copies.map(\.resource), rights: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
+                resource: nil, others: copies.map(\.resource),
+                rights: copies.allSatisfy(\.isReadNotification) ? .unchanged : .resourcePolicy,
                 commit: .whenDue)
         case .restoreReplaced: effects(changing: .resourcePolicy)
         // Policies can depend on the primary's region.
         case .promote, .takeOver: effects(changing: .ofResource)
-        case .settle(_, let settlements): effects(changing: settlements.contains { $0.result == .takenOver } ? .ofResource : .unchanged)
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .accounts(.share),
-            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret, .addReplicas, .removeReplicas, .rejoin,
+        case .settle(_, let settlements):
+            effects(changing: settlements.contains { $0.result == .takenOver } ? .ofResource : .unchanged)
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+            .accounts(.share),
+            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret,
+            .addReplicas, .removeReplicas, .rejoin,
             .rejoinAsPlanned, .beginSession, .changeHistory, .settleAccounts:
             effects(changing: .unchanged)
         }
@@ -55,9 +61,11 @@ extension RegionCommand: StateCommand {
     private var secret: SecretName? {
         switch self {
         case .createSecret(let command, _): command.secret.name
-        case .addReplicas(let secret, _), .removeReplicas(let secret, _), .promote(let secret), .takeOver(let secret), .restoreReplaced(let secret):
+        case .addReplicas(let secret, _), .removeReplicas(let secret, _), .promote(let secret), .takeOver(let secret),
+            .restoreReplaced(let secret):
             secret.name
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .rejoin, .rejoinAsPlanned,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .rejoin,
+            .rejoinAsPlanned,
             .beginSession, .changeHistory, .deliver, .settle, .settleAccounts, .accounts:
             nil
         }
@@ -69,9 +77,12 @@ extension RegionCommand: StateCommand {
         case .removeReplicas: .policy
         case .accounts(.store): .fromPairedCluster
         case .deliver(_, _, let copies): copies.allSatisfy({ $0.canRevoke }) ? .fromPairedCluster : nil
-        case .beginSession, .changeHistory, .setMembers, .settle, .settleAccounts, .accounts(.announce), .setLevel: .pairedLink
-        case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .accounts(.share), .accounts(.follow), .accounts(.replace),
-            .accounts(.leave), .createSecret, .addReplicas, .promote, .takeOver, .rejoin, .rejoinAsPlanned, .restoreReplaced:
+        case .beginSession, .changeHistory, .setMembers, .settle, .settleAccounts, .accounts(.announce), .setLevel:
+            .pairedLink
+        case .createToken, .pair, .setPaused, .setEndpoints, .beginPromotion, .accounts(.share), .accounts(.follow),
+            .accounts(.replace),
+            .accounts(.leave), .createSecret, .addReplicas, .promote, .takeOver, .rejoin, .rejoinAsPlanned,
+            .restoreReplaced:
             nil
         }
     }
@@ -84,8 +95,10 @@ extension RegionCommand: StateCommand {
         case .deliver(_, _, let copies): copies.flatMap(\.wrappedKeys)
         case .accounts(.store(let part, _, _)):
             WrappedKey.all(part.rootKeys.map(\.wrappedSecret) + part.rows.flatMap(\.wrappedSecrets), in: .regions)
-        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .accounts(.share),
-            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .addReplicas, .removeReplicas, .promote, .takeOver,
+        case .createToken, .pair, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+            .accounts(.share),
+            .accounts(.follow), .accounts(.replace), .accounts(.leave), .accounts(.announce), .addReplicas,
+            .removeReplicas, .promote, .takeOver,
             .rejoin, .rejoinAsPlanned, .restoreReplaced, .beginSession, .changeHistory, .settle, .settleAccounts:
             []
         }
@@ -95,7 +108,9 @@ extension RegionCommand: StateCommand {
         try transition.protection(ofSecret: secret, in: txn)
     }
 
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         let scope = transition.store.scope
@@ -106,14 +121,17 @@ extension RegionCommand: StateCommand {
         case .deliver(let region, _, let copies):
             guard case .deliveries(let results)? = outcome.regionAnswer else { break }
             for (copy, result) in zip(copies, results) where !copy.isReadNotification {
-                transition.note("ReplicationReceived", on: scope.arn(account: copy.account, copy.secret), region: region, result)
+                transition.note(
+                    "ReplicationReceived", on: scope.arn(account: copy.account, copy.secret), region: region, result)
             }
         case .accounts(.store(let part, let region, _)):
             if part.isLast, outcome == .deliveries([.done]) {
                 transition.recordSystemEvent("AccountReceived", ["account": account.description, "region": region])
             }
-        case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion, .accounts(.share), .accounts(.follow),
-            .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret, .addReplicas, .removeReplicas, .promote, .rejoin,
+        case .createToken, .setPaused, .setEndpoints, .setMembers, .setLevel, .remove, .beginPromotion,
+            .accounts(.share), .accounts(.follow),
+            .accounts(.replace), .accounts(.leave), .accounts(.announce), .createSecret, .addReplicas, .removeReplicas,
+            .promote, .rejoin,
             .rejoinAsPlanned, .restoreReplaced, .beginSession, .changeHistory, .settle, .settleAccounts:
             break
         }

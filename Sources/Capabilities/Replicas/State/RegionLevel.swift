@@ -37,16 +37,22 @@ extension StateStore {
     /// Returns nil if no greeting has been exchanged with the region since this cluster reached ``FeatureLevel/v0_9``.
     package func level(ofRegion name: String) throws -> FeatureLevel? {
         try environment.read { txn -> FeatureLevel? in
-            guard let row = try open(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else { return nil }
+            guard let row = try open(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: txn) else {
+                return nil
+            }
             return try decode(tables.regions) { try RegionLevel(decoding: row.span.bytes) }.level
         }
     }
 }
 
 extension Transition {
-    mutating func setLevel(_ level: FeatureLevel, ofRegion name: String, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func setLevel(_ level: FeatureLevel, ofRegion name: String, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         _ = try region(name, in: txn)
-        try seal(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: &txn) { RegionLevel(level: level).encode(to: &$0) }
+        try seal(tables.regions, key: RegionLevel.key(of: name).span.bytes, in: &txn) {
+            RegionLevel(level: level).encode(to: &$0)
+        }
         return .done
     }
 

@@ -37,7 +37,9 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func regionMembers() throws(DecodingFailure) -> RegionMembers {
         RegionMembers(
-            active: try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in NodeID(try reader.number()) },
+            active: try list(max: StateLimits.regionEndpointsMax) { reader throws(DecodingFailure) in
+                NodeID(try reader.number())
+            },
             removedAt: try timestamp())
     }
 }

@@ -35,13 +35,16 @@ extension StateStore {
             let keptMax = keepsHistory ? StateLimits.versionsPerSecretMax - StateLimits.totalLabelsPerSecretMax : 0
             var secrets: [RejoinPlan.Secret] = []
             try forEachReplication(in: txn) { row in
-                guard let successor = row.replication.successor, successor.region == region, var record = try record(row.key, in: txn) else { return }
+                guard let successor = row.replication.successor, successor.region == region,
+                    var record = try record(row.key, in: txn)
+                else { return }
                 try loadVersions(into: &record, in: txn)
                 let undelivered = record.versions.filter { $0.valueNumber > successor.valuesThrough ?? 0 }.map(\.id)
                 secrets.append(
                     RejoinPlan.Secret(
                         account: record.account, secret: record.reference, undelivered: undelivered,
-                        removed: record.versions.dropLast(keptMax).map(\.id), keptCount: min(keptMax, record.versions.count)))
+                        removed: record.versions.dropLast(keptMax).map(\.id),
+                        keptCount: min(keptMax, record.versions.count)))
             }
             return RejoinPlan(
                 secrets: secrets, accounts: try rejoiningAccounts(region, in: txn), keepsHistory: keepsHistory,
@@ -50,7 +53,9 @@ extension StateStore {
     }
 
     /// `apply` compares this digest, so its computation must never change.
-    func rejoinDigest(_ region: String, keepsHistory: Bool, in txn: borrowing some Transaction & ~Copyable) throws -> Digest {
+    func rejoinDigest(_ region: String, keepsHistory: Bool, in txn: borrowing some Transaction & ~Copyable) throws
+        -> Digest
+    {
         var bytes: [UInt8] = []
         bytes.write(keepsHistory)
         bytes.write(list: try rejoiningAccounts(region, in: txn)) { $0.write($1) }
@@ -62,7 +67,9 @@ extension StateStore {
         return SHA256.hash(bytes.span.bytes)
     }
 
-    private func rejoiningAccounts(_ region: String, in txn: borrowing some Transaction & ~Copyable) throws -> [AccountID] {
+    private func rejoiningAccounts(_ region: String, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [AccountID]
+    {
         guard let home = try accountsHome(in: txn), home.region == region, home.isSuperseded else { return [] }
         return try accountSyncStates(in: txn).filter { $0.tie == .contested }.map(\.account)
     }

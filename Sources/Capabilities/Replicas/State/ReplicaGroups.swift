@@ -15,7 +15,9 @@ enum ReplicationGroup: RowGroup {
 
     static var table: TableDescription { .replication }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
         let plaintext = try store.keyring.openRecord(value, table: table.name, key: key.span.bytes)
         let row = try store.decode(store.tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) }
         var groups: [Self] = row.replication.successor.map { [.superseded(by: $0.region)] } ?? []
@@ -35,14 +37,18 @@ enum DeliveryGroup: RowGroup {
 
     static var table: TableDescription { .deliveries }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
         let row = try store.decode(store.tables.deliveries) { try DeliveryRow(decoding: value) }
         let region = try ByteReader.decode(key.span.bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
             return try reader.regionName()
         }
         guard let since = row.changedSince else { return [:] }
-        guard region == AccountLink.queueName, try store.failedCopy(of: row, in: txn) != nil else { return [.pending(for: region): since] }
+        guard region == AccountLink.queueName, try store.failedCopy(of: row, in: txn) != nil else {
+            return [.pending(for: region): since]
+        }
         return [.pending(for: region): since, .failedCopy(row.key.account): since]
     }
 }
@@ -50,7 +56,9 @@ enum DeliveryGroup: RowGroup {
 extension StateStore {
     /// Returns the cross-account association of a pending delivery if its last copy failed; otherwise nil.
     func failedCopy(of row: DeliveryRow, in txn: borrowing ReadTransaction) throws -> AccountLink.Association? {
-        guard let record = try record(row.key, in: txn), case .primary(let association)? = try accountLink(of: record, in: txn) else { return nil }
+        guard let record = try record(row.key, in: txn),
+            case .primary(let association)? = try accountLink(of: record, in: txn)
+        else { return nil }
         return association.result == .done ? nil : association
     }
 

@@ -16,9 +16,13 @@ extension StateStore {
         try replicaKey(named: record.hasOwnKey ? record.kmsKeyID : nil, for: record.account, in: txn)
     }
 
-    func replicaKey(named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> ReplicaKey {
+    func replicaKey(named text: String?, for account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> ReplicaKey
+    {
         guard let text, !DefaultKey.isIdentified(by: text) else { return .usable(nil) }
-        guard let name = try? KeyName(text, for: account, in: scope), let id = try keyID(name, in: txn), let key = try key(id, in: txn) else {
+        guard let name = try? KeyName(text, for: account, in: scope), let id = try keyID(name, in: txn),
+            let key = try key(id, in: txn)
+        else {
             return .unusable(.keyNotFound)
         }
         return key.failure(in: scope).map { .unusable(DeliveryResult($0)) } ?? .usable(id)
@@ -26,9 +30,12 @@ extension StateStore {
 
     /// Returns the stored version that matches `copied`, provided that it is encrypted under `key`.
     func matchingVersion<Value>(
-        of record: SecretRecord, sameAs copied: SecretCopy<Value>.Version, under key: KeyID?, in txn: borrowing some Transaction & ~Copyable
+        of record: SecretRecord, sameAs copied: SecretCopy<Value>.Version, under key: KeyID?,
+        in txn: borrowing some Transaction & ~Copyable
     ) throws -> SecretVersion? {
-        guard let version = record.version(copied.id), version.kind == copied.kind, version.createdAt == copied.createdAt else { return nil }
+        guard let version = record.version(copied.id), version.kind == copied.kind,
+            version.createdAt == copied.createdAt
+        else { return nil }
         return try encryptedValue(of: version, in: txn)?.isEncryptedUnder(key) == true ? version : nil
     }
 }
@@ -54,7 +61,9 @@ extension DeliveryResult {
     }
 
     /// Whether the change stays pending, because the key may become usable again or disk space may be freed.
-    package var isRetryable: Bool { [.keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied, .diskLow].contains(self) }
+    package var isRetryable: Bool {
+        [.keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied, .diskLow].contains(self)
+    }
 
     /// Whether a key problem or low disk space keeps values from reaching the replica.
     package var blocksValues: Bool { isRetryable || self == .keyNotFound }

@@ -7,7 +7,9 @@ package import State
 package struct ReplicasFollower: SecretObserver {
     package init() {}
 
-    package func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction) throws {
+    package func attach(
+        to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction
+    ) throws {
         let store = transition.store
         if let replication = try store.replication(of: record.number, in: txn, opening: &transition.buffers.opened) {
             record.replication = replication
@@ -15,7 +17,9 @@ package struct ReplicasFollower: SecretObserver {
         if let link = try store.accountLink(of: record, in: txn) { record.annexes[AccountLink.self] = link }
     }
 
-    package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) throws {
+    package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction)
+        throws
+    {
         guard !record.annexes.isEmpty else { return }
         if let refusal = record.readOnlyRefusal { throw refusal }
         if let link = record.annexes[AccountLink.self] { try transition.check(link, of: record, in: txn) }
@@ -27,38 +31,55 @@ package struct ReplicasFollower: SecretObserver {
         throw .region(.hasReplicas(transition.arn(record), regions: replicas.map(\.region)))
     }
 
-    package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) -> Outcome? { nil }
+    package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction)
+        -> Outcome?
+    { nil }
 
-    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
         if record.annexes.areAttached, record.annexes.isEmpty { return }
         try transition.enqueueForReplicas(of: record, in: &txn)
         guard !record.annexes.areAttached || record.annexes[AccountLink.self] != nil else { return }
         try transition.enqueueForAccountReplica(of: record, in: &txn)
     }
 
-    package func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func wasRead(
+        _ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction
+    ) throws {
         try transition.notifyPrimary(ofReadOf: record, on: day, in: &txn)
     }
 
-    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
         try transition.delete(transition.tables.replication, key: StateKeys.number(record.number).span.bytes, in: &txn)
         try transition.unlink(record, in: &txn)
     }
 
-    package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+    {
         try transition.purgeReplaced(secret, in: &txn)
     }
 
-    package func attachVisibleState(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
-        record.replication = try isListed ? store.replication(of: record.number, in: txn) : store.replicationWithPendingTimes(of: record.number, in: txn)
+    package func attachVisibleState(
+        _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) throws {
+        record.replication =
+            try isListed
+            ? store.replication(of: record.number, in: txn)
+            : store.replicationWithPendingTimes(of: record.number, in: txn)
     }
 
-    package func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> String? {
+    package func primaryRegion(
+        of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+    ) throws -> String? {
         try store.replication(of: record.number, in: txn)?.primaryRegion
     }
 
     package func addPolicyAttributes(
-        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore,
+        _ txn: borrowing some Transaction & ~Copyable
     ) {}
 
     package func dueDeletions(

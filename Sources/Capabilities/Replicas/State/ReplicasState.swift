@@ -8,8 +8,10 @@ package import State
 /// secrets.
 package enum ReplicasState {
     package static let description = StateDescription(
-        commands: [RegionCommand.self, AccountReplicaCommand.self], answers: [RegionAnswer.self], refusals: [RegionFailure.self],
-        tables: [.regions, .replication, .deliveries], observers: [PairedRegions()], salvage: { try $0.salvageReplicas() })
+        commands: [RegionCommand.self, AccountReplicaCommand.self], answers: [RegionAnswer.self],
+        refusals: [RegionFailure.self],
+        tables: [.regions, .replication, .deliveries], observers: [PairedRegions()],
+        salvage: { try $0.salvageReplicas() })
 }
 
 extension StateTables {
@@ -23,7 +25,8 @@ extension TableDescription {
     /// ``ReplacedSecret`` and others.
     static let regions = TableDescription("regions", snapshotOrder: 14, sweep: .regionRows, verify: nil)
     /// Secret number -> sealed ``SecretReplication``.
-    static let replication = TableDescription("replication", snapshotOrder: 15, sweep: .sealed(.replication), verify: nil)
+    static let replication = TableDescription(
+        "replication", snapshotOrder: 15, sweep: .sealed(.replication), verify: nil)
     /// Region, secret number -> ``DeliveryRow``.
     static let deliveries = TableDescription("deliveries", snapshotOrder: 16, sweep: nil, verify: nil)
 }
@@ -42,13 +45,18 @@ extension SweepRule {
         rewrap: { row, transition, txn in
             let (plaintext, effort) = try transition.reseal(row, in: &txn) { plaintext, step in
                 guard row.key.starts(with: StateKeys.stagedRows.array) else { return plaintext }
-                let staged = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
+                let staged = try ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) in
+                    try reader.identityRow()
+                }
                 var renewed: [UInt8] = []
-                renewed.write(try step.rewrap(identity: staged.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
+                renewed.write(
+                    try step.rewrap(identity: staged.content, at: Array(row.key.dropFirst(StateKeys.stagedRows.count))))
                 return renewed
             }
             guard row.key.starts(with: ReplacedSecret.keyPrefix.array) else { return effort }
-            return effort + (try transition.rewrapDataKeys(of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))
+            return effort
+                + (try transition.rewrapDataKeys(
+                    of: try ReplacedSecret(decoding: plaintext.span.bytes).record, in: &txn))
         })
 }
 

@@ -9,7 +9,10 @@ extension Salvage {
         let tables = store.tables
         reportLostRows(of: tables.regions, content: "paired regions, links between accounts and replaced secrets")
         if !lost(tables.replication).isEmpty || !lost(tables.deliveries).isEmpty {
-            report("replicas", "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions")
+            report(
+                "replicas",
+                "some secrets may have lost their replicas' settings or a pending change; compare them with the other regions"
+            )
         }
         for var secret in try store.replacedSecrets() {
             try store.environment.write { txn in
@@ -22,7 +25,8 @@ extension Salvage {
         // A delivery may outlive its secret, to report the removal to a region. So delete only the rows that cannot be
         // decoded.
         try update(tables.deliveries) { key, txn in
-            guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn)?.array, (try? DeliveryRow(decoding: row.span.bytes)) == nil
+            guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn)?.array,
+                (try? DeliveryRow(decoding: row.span.bytes)) == nil
             else { return }
             try tables.deliveries.raw.delete(key.span.bytes, in: &txn)
         }

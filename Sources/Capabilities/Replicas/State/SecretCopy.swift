@@ -112,12 +112,15 @@ package struct ReplicaValue: Equatable, Sendable {
 
 extension SecretCopy {
     /// Returns a copy with each value transformed by `body`. Returning nil drops the value.
-    package func mapValues<New>(keepingAuthors: Bool = true, _ body: (Version, Value) throws -> New?) rethrows -> SecretCopy<New> {
+    package func mapValues<New>(keepingAuthors: Bool = true, _ body: (Version, Value) throws -> New?) rethrows
+        -> SecretCopy<New>
+    {
         func map(_ versions: [Version]) throws -> [SecretCopy<New>.Version] {
             try versions.map { version in
                 let value = try version.value.flatMap { try body(version, $0) }
                 return SecretCopy<New>.Version(
-                    id: version.id, kind: version.kind, createdAt: version.createdAt, labels: version.labels, value: value,
+                    id: version.id, kind: version.kind, createdAt: version.createdAt, labels: version.labels,
+                    value: value,
                     author: keepingAuthors && value != nil ? version.author : nil)
             }
         }
@@ -126,8 +129,10 @@ extension SecretCopy {
             case .stored(let content):
                 .stored(
                     SecretCopy<New>.Content(
-                        request: content.request, claim: content.claim, promotion: content.promotion, siblings: content.siblings,
-                        kmsKeyID: content.kmsKeyID, description: content.description, type: content.type, tags: content.tags, policy: content.policy,
+                        request: content.request, claim: content.claim, promotion: content.promotion,
+                        siblings: content.siblings,
+                        kmsKeyID: content.kmsKeyID, description: content.description, type: content.type,
+                        tags: content.tags, policy: content.policy,
                         versions: try map(content.versions), rotation: content.rotation, replaces: content.replaces))
             case .values(let versions): .values(try map(versions))
             case .removed: .removed
@@ -197,7 +202,8 @@ extension ByteWriter {
         write(optional: protection.policy) { $0.write($1) }
     }
 
-    private mutating func write<Value>(_ version: SecretCopy<Value>.Version, _ writeValue: (inout Self, Value) -> Void) {
+    private mutating func write<Value>(_ version: SecretCopy<Value>.Version, _ writeValue: (inout Self, Value) -> Void)
+    {
         write(version.id)
         write(version.kind, nil, author: version.value == nil ? nil : version.author)
         write(version.createdAt)
@@ -219,7 +225,8 @@ extension ByteReader {
         case .stored, .storedOverwriting:
             var content = SecretCopy<Value>.Content(
                 request: try number(), claim: try claim(), promotion: try number(), siblings: try siblings(),
-                kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
+                kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax),
+                description: try optionalText(max: StateLimits.descriptionBytesMax), versions: []
             )
             let protection = try copiedProtection()
             content.type = protection.type
@@ -245,7 +252,8 @@ extension ByteReader {
         CopiedProtection(
             type: try optionalText(max: StateLimits.typeBytesMax),
             tags: try optional { reader throws(DecodingFailure) in
-                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag()
+                }
             },
             policy: try optionalText(max: StateLimits.policyBytesMax))
     }
@@ -257,13 +265,16 @@ extension ByteReader {
             let id = try reader.versionID()
             guard case (let kind, nil, let author) = try reader.kindExpiryAndAuthor() else { throw .unknownValue }
             return SecretCopy<Value>.Version(
-                id: id, kind: kind, createdAt: try reader.timestamp(), labels: try reader.labels(max: StateLimits.totalLabelsPerSecretMax),
+                id: id, kind: kind, createdAt: try reader.timestamp(),
+                labels: try reader.labels(max: StateLimits.totalLabelsPerSecretMax),
                 value: try reader.optional(readValue), author: author)
         }
         // This input comes from another cluster. A record with a duplicate version ID or label could not be decoded
         // again.
         let labels = versions.flatMap(\.labels)
-        guard Set(versions.map(\.id)).count == versions.count, Set(labels).count == labels.count else { throw .unknownValue }
+        guard Set(versions.map(\.id)).count == versions.count, Set(labels).count == labels.count else {
+            throw .unknownValue
+        }
         return versions
     }
 }

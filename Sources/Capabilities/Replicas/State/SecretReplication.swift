@@ -214,7 +214,9 @@ struct ReplicationRow: Equatable {
             try reader.expect(Self.format)
             let account = try reader.account()
             let secret = try reader.reference()
-            return ReplicationRow(key: SecretKey(account: account, name: secret.name), suffix: secret.suffix, replication: try reader.replication())
+            return ReplicationRow(
+                key: SecretKey(account: account, name: secret.name), suffix: secret.suffix,
+                replication: try reader.replication())
         }
     }
 }
@@ -275,7 +277,8 @@ extension ByteReader {
         let requester: [UInt8]? = byte & requesterBit == 0 ? nil : try field()
         return SecretReplication.Replica(
             region: region, kmsKeyID: kmsKeyID, claim: claim, request: try number(),
-            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() }, status: try replicaStatus(), requester: requester)
+            valuesThrough: try optional { reader throws(DecodingFailure) in try reader.number() },
+            status: try replicaStatus(), requester: requester)
     }
 
     mutating func claim() throws(DecodingFailure) -> SecretReplication.Claim {
@@ -294,7 +297,8 @@ extension ByteReader {
     }
 
     private mutating func origin() throws(DecodingFailure) -> SecretReplication.Origin {
-        SecretReplication.Origin(region: try regionName(), request: try number(), promotion: try number(), siblings: try siblings())
+        SecretReplication.Origin(
+            region: try regionName(), request: try number(), promotion: try number(), siblings: try siblings())
     }
 
     mutating func deliveryResult() throws(DecodingFailure) -> DeliveryResult {

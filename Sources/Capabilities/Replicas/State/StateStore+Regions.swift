@@ -11,10 +11,14 @@ extension StateStore {
     /// All paired regions, ordered by name.
     package func regions() throws -> [RegionRecord] { try environment.read { txn in try regions(in: txn) } }
 
-    package func region(_ name: String) throws -> RegionRecord? { try environment.read { txn in try region(name, in: txn) } }
+    package func region(_ name: String) throws -> RegionRecord? {
+        try environment.read { txn in try region(name, in: txn) }
+    }
 
     /// The keys of all stored pairing tokens, including used ones.
-    package func regionTokenKeys() throws -> [Digest] { try environment.read { txn in try regionTokens(in: txn).map(\.record.key) } }
+    package func regionTokenKeys() throws -> [Digest] {
+        try environment.read { txn in try regionTokens(in: txn).map(\.record.key) }
+    }
 
     /// The number of secrets with changes pending for a region, and the time of the oldest change.
     package func backlog(of region: String) throws -> (count: Int, since: Timestamp?) {
@@ -29,7 +33,9 @@ extension StateStore {
     /// - Parameter number: The secret number of the previous batch's last delivery; 0 to start. This cursor keeps a
     ///   constantly changing secret from starving the others.
     /// - Returns: An empty array if nothing is pending after `number`, or if the region is paused.
-    package func pendingDeliveries(to region: String, after number: UInt64, skipping backoff: DeliveryBackoff = DeliveryBackoff()) throws -> [PendingDelivery] {
+    package func pendingDeliveries(
+        to region: String, after number: UInt64, skipping backoff: DeliveryBackoff = DeliveryBackoff()
+    ) throws -> [PendingDelivery] {
         try environment.read { txn in
             // Read the pause flag in the same transaction as the changes, so that no change made after a pause is sent.
             guard try self.region(region, in: txn)?.isPaused != true else { return [] }
@@ -39,8 +45,11 @@ extension StateStore {
             try forEachDelivery(to: region, after: number, in: txn) { number, row in
                 if backoff.isBackingOff(number, at: row.position) { return .continue }
                 if !deliveries.isEmpty { deliveries[deliveries.count - 1].isLast = false }
-                guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax else { return .stop }
-                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer) else { return .continue }
+                guard deliveries.count < StateLimits.deliveriesPerBatchMax, byteCount < StateLimits.deliveryBytesMax
+                else { return .stop }
+                guard let delivery = try delivery(of: row, number, to: region, in: txn, opening: &buffer) else {
+                    return .continue
+                }
                 // A partial delivery may be followed by its tags and policy alone. Count those too, so that they also
                 // fit into one batch.
                 let size = delivery.copy.byteCount + (delivery.isWhole ? 0 : delivery.protection?.byteCount ?? 0)
@@ -75,7 +84,9 @@ extension StateStore {
         }
     }
 
-    func forEachReplication(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplicationRow) throws -> Void) throws {
+    func forEachReplication(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplicationRow) throws -> Void)
+        throws
+    {
         try tables.replication.raw.forEach(in: txn) { key, sealed in
             let plaintext = try keyring.openRecord(sealed, table: tables.replication.name, key: key)
             try body(try decode(tables.replication) { try ReplicationRow(decoding: plaintext.span.bytes) })
@@ -88,7 +99,9 @@ extension StateStore {
     func region(_ name: String, in txn: borrowing some Transaction & ~Copyable) throws -> RegionRecord? {
         // The name comes from a request. No row has a name that exceeds the limit.
         guard name.utf8.count <= StateLimits.regionBytesMax else { return nil }
-        guard let plaintext = try open(tables.regions, key: StateKeys.region(name).span.bytes, in: txn) else { return nil }
+        guard let plaintext = try open(tables.regions, key: StateKeys.region(name).span.bytes, in: txn) else {
+            return nil
+        }
         return try decode(tables.regions) { try RegionRecord(decoding: plaintext.span.bytes) }
     }
 
@@ -98,7 +111,9 @@ extension StateStore {
         }
     }
 
-    func regionTokens(in txn: borrowing some Transaction & ~Copyable) throws -> [(key: [UInt8], record: RegionTokenRecord)] {
+    func regionTokens(in txn: borrowing some Transaction & ~Copyable) throws -> [(
+        key: [UInt8], record: RegionTokenRecord
+    )] {
         try regionRows(prefix: StateKeys.regionTokens, in: txn).map { row in
             (row.key, try decode(tables.regions) { try RegionTokenRecord(decoding: row.plaintext.span.bytes) })
         }
@@ -109,7 +124,11 @@ extension StateStore {
     ) throws -> [(key: [UInt8], plaintext: [UInt8])] {
         var rows: [(key: [UInt8], plaintext: [UInt8])] = []
         try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-            rows.append((key.withUnsafeBytes { [UInt8]($0) }, try keyring.openRecord(sealed, table: tables.regions.name, key: key)))
+            rows.append(
+                (
+                    key.withUnsafeBytes { [UInt8]($0) },
+                    try keyring.openRecord(sealed, table: tables.regions.name, key: key)
+                ))
             return .continue
         }
         return rows
@@ -122,7 +141,9 @@ extension StateStore {
     }
 
     /// Like ``replication(of:in:)``, but decrypts into the reusable buffer `opened`, replacing its contents.
-    func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable, opening opened: inout [UInt8]) throws -> SecretReplication? {
+    func replication(of number: UInt64, in txn: borrowing some Transaction & ~Copyable, opening opened: inout [UInt8])
+        throws -> SecretReplication?
+    {
         let key = StateKeys.number(number)
         guard let sealed = try tables.replication.raw.get(key.span.bytes, in: txn) else { return nil }
         try keyring.openRecord(sealed, table: tables.replication.name, key: key.span.bytes, into: &opened)
@@ -131,20 +152,28 @@ extension StateStore {
     }
 
     /// Like ``replication(of:in:)``, but also fills in each replica's `pendingSince`.
-    func replicationWithPendingTimes(of number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretReplication? {
+    func replicationWithPendingTimes(of number: UInt64, in txn: borrowing ReadTransaction) throws -> SecretReplication?
+    {
         guard let replication = try replication(of: number, in: txn) else { return nil }
         guard case .primary(var replicas, let former) = replication else { return replication }
-        for index in replicas.indices { replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, number, in: txn)?.since }
+        for index in replicas.indices {
+            replicas[index].pendingSince = try deliveryRow(to: replicas[index].region, number, in: txn)?.since
+        }
         return .primary(replicas, former: former)
     }
 
-    func deliveryRow(to region: String, _ number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws -> DeliveryRow? {
-        guard let row = try tables.deliveries.raw.get(StateKeys.delivery(to: region, secret: number).span.bytes, in: txn) else { return nil }
+    func deliveryRow(to region: String, _ number: UInt64, in txn: borrowing some Transaction & ~Copyable) throws
+        -> DeliveryRow?
+    {
+        guard
+            let row = try tables.deliveries.raw.get(StateKeys.delivery(to: region, secret: number).span.bytes, in: txn)
+        else { return nil }
         return try decode(tables.deliveries) { try DeliveryRow(decoding: row) }
     }
 
     func forEachDelivery(
-        to region: String, after number: UInt64 = 0, in txn: borrowing ReadTransaction, _ body: (UInt64, DeliveryRow) throws -> Step
+        to region: String, after number: UInt64 = 0, in txn: borrowing ReadTransaction,
+        _ body: (UInt64, DeliveryRow) throws -> Step
     ) throws {
         let prefix = StateKeys.deliveries(to: region)
         let start = StateKeys.delivery(to: region, secret: number)
@@ -161,12 +190,15 @@ extension StateStore {
 
 extension StateStore {
     private func delivery(
-        of row: DeliveryRow, _ number: UInt64, to region: String, in txn: borrowing ReadTransaction, opening opened: inout [UInt8]
+        of row: DeliveryRow, _ number: UInt64, to region: String, in txn: borrowing ReadTransaction,
+        opening opened: inout [UInt8]
     ) throws -> PendingDelivery? {
         func makeDelivery(_ change: SecretCopy<EncryptedValue>.Change, request: UInt64 = 0) -> PendingDelivery {
             PendingDelivery(
                 number: number,
-                copy: SecretCopy(account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix), change: change),
+                copy: SecretCopy(
+                    account: row.key.account, secret: SecretReference(name: row.key.name, suffix: row.suffix),
+                    change: change),
                 position: row.position, request: request)
         }
         switch row.kind {
@@ -208,8 +240,10 @@ extension StateStore {
                 value: isWanted(version) ? try value(version, in: txn) : nil, author: version.author)
         }
         return SecretCopy<EncryptedValue>.Content(
-            request: 0, claim: .none, kmsKeyID: record.kmsKeyID, description: record.description, type: record.type, tags: record.tags,
-            policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions, rotation: try rotation(of: record.number, in: txn)?.replicated
+            request: 0, claim: .none, kmsKeyID: record.kmsKeyID, description: record.description, type: record.type,
+            tags: record.tags,
+            policy: policy.map { String(decoding: $0, as: UTF8.self) }, versions: versions,
+            rotation: try rotation(of: record.number, in: txn)?.replicated
         )
     }
 
@@ -219,7 +253,8 @@ extension StateStore {
     /// nothing else arrives. For an existing replica, values are sent first without labels, and the last part moves all
     /// labels at once.
     private func partialDelivery(
-        of whole: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord, _ replica: SecretReplication.Replica
+        of whole: PendingDelivery, _ content: SecretCopy<EncryptedValue>.Content, _ record: SecretRecord,
+        _ replica: SecretReplication.Replica
     ) -> PendingDelivery {
         var delivery = whole
         var first = content
@@ -227,7 +262,9 @@ extension StateStore {
         if replica.valuesThrough == nil {
             first.versions = []
             let byteCount = SecretCopy.Change.stored(first).byteCount
-            first.versions = content.versions.filter { $0.labels.contains(.current) && byteCount + $0.byteCount <= StateLimits.deliveryBytesMax }
+            first.versions = content.versions.filter {
+                $0.labels.contains(.current) && byteCount + $0.byteCount <= StateLimits.deliveryBytesMax
+            }
             delivery.valuesThrough = 0
             delivery.copy.change = .stored(first)
             return delivery
@@ -292,7 +329,9 @@ extension CopiedProtection {
 
 extension SecretCopy<EncryptedValue>.Version {
     fileprivate var byteCount: Int {
-        let value = value.map { $0.ciphertext.count + $0.wrappedDataKey.count + $0.keyReference.utf8.count + Digest.byteCount } ?? 0
+        let value =
+            value.map { $0.ciphertext.count + $0.wrappedDataKey.count + $0.keyReference.utf8.count + Digest.byteCount }
+            ?? 0
         return labels.reduce(96) { $0 + $1.rawValue.utf8.count + 2 } + value + (author?.utf8.count ?? 0)
     }
 }

@@ -16,12 +16,12 @@ import State
 ///     -------------------------------------  -----------------  -------------------  ------------------------------------
 ///     not there                              stored             stored               stored
 ///     a replica of R                         stored             stored               stored
-///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region, else `nameTaken`
-///     the same, superseded by R              `superseded`       stored               `superseded`
-///     the same, promoted from R's request    `detached`, or `takenOver` if this region took over
-///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher ``PromotionRank`` stays primary
-///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
-///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
+///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region, else
+///     `nameTaken` the same, superseded by R              `superseded`       stored               `superseded` the
+///     same, promoted from R's request    `detached`, or `takenOver` if this region took over the same, primary of a
+///     replica in R    R's replica is forgotten; see below     the higher ``PromotionRank`` stays primary another
+///     secret, of this region alone   `nameTaken`        replaced             `nameTaken` another secret, with or as a
+///     replica   `nameTaken`        `nameTaken`          `nameTaken`
 ///
 /// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ranks decide regardless
 /// of R's claim. Every "stored" and "replaced" also requires the account, a usable key and all values.
@@ -33,33 +33,48 @@ extension Transition {
         return .deliveries(try copies.map { copy in try receive(copy, from: name, in: &txn) })
     }
 
-    private mutating func receive(_ copy: SecretCopy<ReplicaValue>, from region: String, in txn: inout WriteTransaction) throws -> DeliveryResult {
+    private mutating func receive(_ copy: SecretCopy<ReplicaValue>, from region: String, in txn: inout WriteTransaction)
+        throws -> DeliveryResult
+    {
         let key = SecretKey(account: copy.account, name: copy.secret.name)
         let found = try find(key, in: txn)
         var replication = try found.flatMap { try store.replication(of: $0.number, in: txn) }
         switch copy.change {
         case .stored(let content):
-            guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else { return .noAccount }
+            guard try tables.accounts.raw.contains(StateKeys.account(copy.account).span.bytes, in: txn) else {
+                return .noAccount
+            }
             guard mutation.level >= .v0_6 || DefaultKey.isNamed(by: content.kmsKeyID) else { return .keyNotFound }
             if let allowed = content.replaces, let found, replication?.isReplica(of: region) != true {
                 // The overwrite was authorized against another secret, other tags or another policy. The primary's
                 // region must authorize it again.
                 guard try store.protection(of: found, in: txn).identity == allowed else { return .incomplete }
             }
-            if let found, found.suffix == copy.secret.suffix, let result = try resolvePrimaryConflict(content, of: region, found, &replication, in: &txn) {
+            if let found, found.suffix == copy.secret.suffix,
+                let result = try resolvePrimaryConflict(content, of: region, found, &replication, in: &txn)
+            {
                 return result
             }
-            return try storeReplica(content, as: copy.secret.suffix, of: key, from: region, found, replication, in: &txn)
+            return try storeReplica(
+                content, as: copy.secret.suffix, of: key, from: region, found, replication, in: &txn)
         case .values(let versions):
-            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else { return .incomplete }
+            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else {
+                return .incomplete
+            }
             return try addReplicaValues(versions, to: found, in: &txn)
         case .removed:
             guard let found, found.suffix == copy.secret.suffix else { break }
             if replication?.isReplica(of: region) == true {
                 // Retain a replica that has history, since no other region has those versions.
-                if replication?.historyThrough != nil { try retainReplacedSecret(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
+                if replication?.historyThrough != nil {
+                    try retainReplacedSecret(found, replacedBy: region, in: &txn)
+                } else {
+                    try remove(found, in: &txn)
+                }
             }
-            if replication?.successor?.region == region { try movePrimary(found, to: .primary([], former: nil), in: &txn) }
+            if replication?.successor?.region == region {
+                try movePrimary(found, to: .primary([], former: nil), in: &txn)
+            }
         case .detached(let request):
             guard let found, found.suffix == copy.secret.suffix,
                 replication?.replicas.contains(where: {
@@ -76,7 +91,9 @@ extension Transition {
             guard let found, found.suffix == copy.secret.suffix, let replication else { break }
             try recordReplicaRead(of: found, replication, in: region, on: day, in: &txn)
         case .protection(let protection):
-            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else { break }
+            guard let found, found.suffix == copy.secret.suffix, replication?.isReplica(of: region) == true else {
+                break
+            }
             try setProtection(protection, of: found, in: &txn)
         }
         return .done
@@ -88,10 +105,14 @@ extension Transition {
         _ record: SecretRecord, _ replication: SecretReplication?, to region: String, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
         guard case .primary(var replicas, let former)? = replication else { return .done }
-        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else { return missingReplicaResult }
+        guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
+            return missingReplicaResult
+        }
         // No need to resend: a restored region has a new history ID, which already triggers a comparison of all its
         // replicas.
-        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync, try store.deliveryRow(to: region, record.number, in: txn) == nil {
+        if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
+            try store.deliveryRow(to: region, record.number, in: txn) == nil
+        {
             return .done
         }
         replicas[replicaIndex] = try withDeliveredValues(replicas[replicaIndex], of: record.number, in: txn)
@@ -106,7 +127,8 @@ extension Transition {
     ///
     /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the secret.
     private mutating func resolvePrimaryConflict(
-        _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ found: SecretRecord, _ replication: inout SecretReplication?,
+        _ content: SecretCopy<ReplicaValue>.Content, of region: String, _ found: SecretRecord,
+        _ replication: inout SecretReplication?,
         in txn: inout WriteTransaction
     ) throws -> DeliveryResult? {
         let remoteRank = PromotionRank(promotion: content.promotion, region: region)
@@ -125,7 +147,9 @@ extension Transition {
         if former?.region == region, former?.request == content.request { return hasTakenOver ? .takenOver : .detached }
         // Only a region that was given a replica can take over.
         if let replica, content.claim == .takeOver || hasTakenOver {
-            guard remoteRank > PromotionRank(promotion: former?.promotion ?? 0, region: store.scope.region) else { return .takenOver }
+            guard remoteRank > PromotionRank(promotion: former?.promotion ?? 0, region: store.scope.region) else {
+                return .takenOver
+            }
             let successor = try withDeliveredValues(replica, of: found.number, in: txn)
             try markSuperseded(found, by: successor, promotion: content.promotion, in: &txn)
             return .superseded
@@ -135,9 +159,12 @@ extension Transition {
     }
 
     private mutating func forgetReplica(
-        of record: SecretRecord, in region: String, _ replication: inout SecretReplication?, in txn: inout WriteTransaction
+        of record: SecretRecord, in region: String, _ replication: inout SecretReplication?,
+        in txn: inout WriteTransaction
     ) throws {
-        guard case .primary(var replicas, let former)? = replication, let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else { return }
+        guard case .primary(var replicas, let former)? = replication,
+            let replicaIndex = replicas.firstIndex(where: { $0.region == region })
+        else { return }
         replicas.remove(at: replicaIndex)
         let remaining = SecretReplication.primary(replicas, former: former)
         replication = remaining
@@ -148,21 +175,27 @@ extension Transition {
     // MARK: Replicas
 
     private mutating func storeReplica(
-        _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String, _ found: SecretRecord?,
+        _ content: SecretCopy<ReplicaValue>.Content, as suffix: ARNSuffix, of key: SecretKey, from region: String,
+        _ found: SecretRecord?,
         _ replication: SecretReplication?, in txn: inout WriteTransaction
     ) throws -> DeliveryResult {
-        var origin = SecretReplication.Origin(region: region, request: content.request, promotion: content.promotion, siblings: content.siblings)
+        var origin = SecretReplication.Origin(
+            region: region, request: content.request, promotion: content.promotion, siblings: content.siblings)
         // Detect whether the sender has taken over this secret from a primary in a third region.
         var hasPrimaryMoved = false
         if case .replica(let known)? = replication, known.region != region, found?.suffix == suffix {
-            let wasPromoted = origin.promotion > 0 && origin.rank > known.rank && known.siblings.contains { $0.region == region }
+            let wasPromoted =
+                origin.promotion > 0 && origin.rank > known.rank && known.siblings.contains { $0.region == region }
             hasPrimaryMoved = wasPromoted && content.claim != .none
         }
-        let isSuperseded = replication?.successor?.region == region && (mutation.level < .v0_9 || found?.suffix == suffix)
+        let isSuperseded =
+            replication?.successor?.region == region && (mutation.level < .v0_9 || found?.suffix == suffix)
         let isReplica = hasPrimaryMoved || replication?.isReplica(of: region) == true || isSuperseded
         if let found, !isReplica {
             // Never overwrite a secret that has or is a replica, in another region or another account.
-            guard content.claim == .replace, replication?.isReplicated != true, try store.accountPair(of: found, in: txn) == nil else { return .nameTaken }
+            guard content.claim == .replace, replication?.isReplicated != true,
+                try store.accountPair(of: found, in: txn) == nil
+            else { return .nameTaken }
         }
         // A secret that was deleted and recreated under the same name is a different secret.
         let former = isReplica && found?.suffix == suffix ? found : nil
@@ -181,20 +214,28 @@ extension Transition {
             // After a change of the replica's KMS key, the primary sends all values again. Values that are sent in
             // advance carry no `KmsKeyId`, and are encrypted under the key of the stored record. So store the new key
             // now.
-            if mutation.level >= .v0_6, former != nil, record != known { try save(&record, replacing: SecretSortKeys(known), in: &txn) }
+            if mutation.level >= .v0_6, former != nil, record != known {
+                try save(&record, replacing: SecretSortKeys(known), in: &txn)
+            }
             return .incomplete
         }
 
         if former == nil {
             if let found {
-                if mutation.level >= .v0_9 { try retainReplacedSecret(found, replacedBy: region, in: &txn) } else { try remove(found, in: &txn) }
+                if mutation.level >= .v0_9 {
+                    try retainReplacedSecret(found, replacedBy: region, in: &txn)
+                } else {
+                    try remove(found, in: &txn)
+                }
             }
             _ = takeResourceNumber()
         } else {
             // Keep local versions that may exist nowhere else, except after a rejoin, where the operator has already
             // decided.
             let isAtRisk =
-                hasPrimaryMoved || isSuperseded ? content.isMissingVersion(of: known) : replication?.hasJustRejoined != true && content.isOlder(than: known)
+                hasPrimaryMoved || isSuperseded
+                ? content.isMissingVersion(of: known)
+                : replication?.hasJustRejoined != true && content.isOlder(than: known)
             origin.historyThrough = mutation.level >= .v0_9 && isAtRisk ? lastValueNumber : replication?.historyThrough
         }
         record.description = content.description
@@ -207,14 +248,20 @@ extension Transition {
             if former != nil { record.touch(at: mutation.at) }
             try save(&record, replacing: former.map { SecretSortKeys($0) }, in: &txn)
         }
-        if former == nil || replication != .replica(origin) { try save(.replica(origin), of: record.number, key, suffix, in: &txn) }
+        if former == nil || replication != .replica(origin) {
+            try save(.replica(origin), of: record.number, key, suffix, in: &txn)
+        }
         return .done
     }
 
-    private func setReplicaKey(of record: inout SecretRecord, by content: SecretCopy<ReplicaValue>.Content, in txn: borrowing WriteTransaction) throws
+    private func setReplicaKey(
+        of record: inout SecretRecord, by content: SecretCopy<ReplicaValue>.Content, in txn: borrowing WriteTransaction
+    ) throws
         -> ReplicaKey
     {
-        if content.keepsKey || content.kmsKeyID == nil && mutation.level < .v0_6 { return try store.replicaKey(of: record, in: txn) }
+        if content.keepsKey || content.kmsKeyID == nil && mutation.level < .v0_6 {
+            return try store.replicaKey(of: record, in: txn)
+        }
         // The caller is unknown in this region, so no policy can grant it another account's key.
         if let text = content.kmsKeyID, !DefaultKey.isIdentified(by: text),
             (try? KeyName(text, for: record.account, in: store.scope))?.account != record.account
@@ -226,7 +273,9 @@ extension Transition {
         return try store.replicaKey(named: content.kmsKeyID, for: record.account, in: txn)
     }
 
-    private mutating func setProtection(_ protection: CopiedProtection, of found: SecretRecord, in txn: inout WriteTransaction) throws {
+    private mutating func setProtection(
+        _ protection: CopiedProtection, of found: SecretRecord, in txn: inout WriteTransaction
+    ) throws {
         var record = found
         record.type = protection.type
         record.tags = protection.tags
@@ -250,7 +299,9 @@ extension Transition {
 }
 
 extension SecretCopy<ReplicaValue>.Content {
-    fileprivate func isMissingVersion(of record: SecretRecord) -> Bool { record.versions.contains { own in !versions.contains { $0.id == own.id } } }
+    fileprivate func isMissingVersion(of record: SecretRecord) -> Bool {
+        record.versions.contains { own in !versions.contains { $0.id == own.id } }
+    }
 
     /// Whether the replica's current version is newer than all versions in this copy, as when the primary's region was
     /// restored from a snapshot.

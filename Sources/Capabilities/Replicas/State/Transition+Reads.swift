@@ -19,9 +19,12 @@ extension Transition {
     /// Stores the day on which `region` last read its own replica. The stored day never decreases, so a day from a
     /// clock that is far ahead is ignored.
     mutating func recordReplicaRead(
-        of record: SecretRecord, _ replication: SecretReplication, in region: String, on day: UTCDay, in txn: inout WriteTransaction
+        of record: SecretRecord, _ replication: SecretReplication, in region: String, on day: UTCDay,
+        in txn: inout WriteTransaction
     ) throws {
-        guard case .primary(var replicas, let former) = replication, let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else { return }
+        guard case .primary(var replicas, let former) = replication,
+            let replicaIndex = replicas.firstIndex(where: { $0.region == region })
+        else { return }
         guard day <= mutation.at.adding(days: 1).day else { return }
         replicas[replicaIndex].lastAccessedDay = day.later(than: replicas[replicaIndex].lastAccessedDay)
         try save(.primary(replicas, former: former), of: record.number, record.key, record.suffix, in: &txn)

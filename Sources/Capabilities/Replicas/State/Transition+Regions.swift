@@ -11,10 +11,13 @@ extension Transition {
     mutating func execute(_ command: RegionCommand, in txn: inout WriteTransaction) throws -> Outcome {
         switch command {
         case .createToken(let key, let expiresAt): try createToken(key, expiresAt: expiresAt, in: &txn)
-        case .pair(let region, let token, let given): try pair(try withKnownAuthorities(region, in: txn), token: token, given, in: &txn)
+        case .pair(let region, let token, let given):
+            try pair(try withKnownAuthorities(region, in: txn), token: token, given, in: &txn)
         case .setPaused(let isPaused, let region): try updateRegion(region, in: &txn) { $0.isPaused = isPaused }
-        case .setEndpoints(let endpoints, let region): try updateRegion(region, in: &txn) { $0.region.endpoints = endpoints }
-        case .setMembers(let members, let region): try updateRegion(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
+        case .setEndpoints(let endpoints, let region):
+            try updateRegion(region, in: &txn) { $0.region.endpoints = endpoints }
+        case .setMembers(let members, let region):
+            try updateRegion(region, in: &txn) { if members.isNewer(than: $0.members) { $0.members = members } }
         case .setLevel(let level, let region): try setLevel(level, ofRegion: region, in: &txn)
         case .remove(let region): try remove(region: region, in: &txn)
         case .beginPromotion(let region, let number): try beginPromotion(from: region, number: number, in: &txn)
@@ -25,28 +28,38 @@ extension Transition {
         case .promote(let secret): try promote(secret, takingOver: false, in: &txn)
         case .takeOver(let secret): try promote(secret, takingOver: true, in: &txn)
         case .rejoin(let region): try rejoin(region, keepingHistory: false, in: &txn)
-        case .rejoinAsPlanned(let region, let plan, let keepsHistory): try rejoin(region, as: plan, keepingHistory: keepsHistory, in: &txn)
+        case .rejoinAsPlanned(let region, let plan, let keepsHistory):
+            try rejoin(region, as: plan, keepingHistory: keepsHistory, in: &txn)
         case .restoreReplaced(let secret): try restoreReplaced(secret, in: &txn)
         case .settleAccounts(let region, let accounts): try settle(accounts, region: region, in: &txn)
         case .beginSession(let region): try beginSession(from: region, in: &txn)
         case .changeHistory(let region, let history): try changeHistory(of: region, to: history, in: &txn)
-        case .deliver(let region, let session, let copies): try receive(copies, from: region, session: session, in: &txn)
+        case .deliver(let region, let session, let copies):
+            try receive(copies, from: region, session: session, in: &txn)
         case .settle(let region, let settlements): try settle(settlements, region: region, in: &txn)
         }
     }
 
     // MARK: Pairing
 
-    private mutating func createToken(_ key: Digest, expiresAt: Timestamp, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func createToken(_ key: Digest, expiresAt: Timestamp, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         let tokens = try store.regionTokens(in: txn)
-        let expired = tokens.filter { $0.record.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at }
-        guard tokens.count - expired.count < StateLimits.regionTokensMax else { throw RegionFailure.tooManyTokens.asFailure }
+        let expired = tokens.filter {
+            $0.record.expiresAt.adding(milliseconds: StateLimits.joinTokenRetentionMilliseconds) <= mutation.at
+        }
+        guard tokens.count - expired.count < StateLimits.regionTokensMax else {
+            throw RegionFailure.tooManyTokens.asFailure
+        }
         for token in expired { try delete(tables.regions, key: token.key.span.bytes, in: &txn) }
         try save(RegionTokenRecord(key: key, expiresAt: expiresAt), at: StateKeys.regionToken(key), in: &txn)
         return .done
     }
 
-    private mutating func pair(_ region: Region, token: Digest?, _ given: ConfiguredEndpoints?, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func pair(
+        _ region: Region, token: Digest?, _ given: ConfiguredEndpoints?, in txn: inout WriteTransaction
+    ) throws -> Outcome {
         guard region.name != store.scope.region else { throw RegionFailure.ownRegion.asFailure }
         let known = try store.region(region.name, in: txn)
         var record = known ?? RegionRecord(region: region)
@@ -82,7 +95,9 @@ extension Transition {
 
     /// Refuses a cluster that would replace a paired region, or pose as one under another name; the operator must
     /// remove that region first. A cluster is identified by its CA, since its ID is not secret.
-    private func checkRegionIdentity(_ known: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction) throws {
+    private func checkRegionIdentity(_ known: RegionRecord?, _ region: Region, in txn: borrowing WriteTransaction)
+        throws
+    {
         if let known {
             guard known.region.clusterID == region.clusterID, known.region.authorityPEM == region.authorityPEM else {
                 throw RegionFailure.regionTaken(region.name).asFailure
@@ -107,7 +122,9 @@ extension Transition {
         return .done
     }
 
-    private mutating func beginPromotion(from name: String, number: UInt32, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func beginPromotion(from name: String, number: UInt32, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         let promotion = Promotion(number: number, at: mutation.at)
         _ = try updateRegion(name, in: &txn) { $0.promotion = promotion }
         try takeOverAccounts(from: name, promotion: number, in: &txn)
@@ -117,12 +134,16 @@ extension Transition {
     // MARK: Sessions
 
     func check(session: UInt64, of name: String, in txn: borrowing WriteTransaction) throws {
-        guard try region(name, in: txn).session == session, session != 0 else { throw RegionFailure.sessionEnded.asFailure }
+        guard try region(name, in: txn).session == session, session != 0 else {
+            throw RegionFailure.sessionEnded.asFailure
+        }
     }
 
     /// Invalidates what the region has learned about this cluster in its session. The region then starts a new session
     /// and queries again.
-    mutating func endSession(of name: String, in txn: inout WriteTransaction) throws { _ = try updateRegion(name, in: &txn) { $0.session = 0 } }
+    mutating func endSession(of name: String, in txn: inout WriteTransaction) throws {
+        _ = try updateRegion(name, in: &txn) { $0.session = 0 }
+    }
 
     private mutating func beginSession(from name: String, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try region(name, in: txn)
@@ -132,13 +153,17 @@ extension Transition {
         return .session(record.session, history: record.history)
     }
 
-    private mutating func changeHistory(of name: String, to history: UInt64, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func changeHistory(of name: String, to history: UInt64, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         var record = try region(name, in: txn)
         guard record.theirHistory != history else { return .done }
         record.theirHistory = history
         try save(record, in: &txn)
         for row in try replicationRows(with: name, in: txn) {
-            for replica in row.replication.replicas where replica.region == name { try enqueueDelivery(replica, of: row.number, row.key, row.suffix, in: &txn) }
+            for replica in row.replication.replicas where replica.region == name {
+                try enqueueDelivery(replica, of: row.number, row.key, row.suffix, in: &txn)
+            }
         }
         return .done
     }
@@ -171,7 +196,9 @@ extension Transition {
         return record
     }
 
-    private mutating func updateRegion(_ name: String, in txn: inout WriteTransaction, _ body: (inout RegionRecord) -> Void) throws -> Outcome {
+    private mutating func updateRegion(
+        _ name: String, in txn: inout WriteTransaction, _ body: (inout RegionRecord) -> Void
+    ) throws -> Outcome {
         let known = try region(name, in: txn)
         var record = known
         body(&record)
@@ -180,7 +207,9 @@ extension Transition {
     }
 
     mutating func save(_ record: RegionRecord, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: StateKeys.region(record.region.name).span.bytes, plaintext: record.encode().span.bytes, in: &txn)
+        try seal(
+            tables.regions, key: StateKeys.region(record.region.name).span.bytes, plaintext: record.encode().span.bytes,
+            in: &txn)
     }
 
     private mutating func save(_ token: RegionTokenRecord, at key: ShortBytes, in txn: inout WriteTransaction) throws {

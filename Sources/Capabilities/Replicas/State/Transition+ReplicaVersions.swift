@@ -9,10 +9,13 @@ import State
 extension Transition {
     /// Whether every version either carries its value or is already stored, under `key`.
     func hasAllValues(
-        _ versions: [SecretCopy<ReplicaValue>.Version], with record: SecretRecord, under key: KeyID?, in txn: borrowing WriteTransaction
+        _ versions: [SecretCopy<ReplicaValue>.Version], with record: SecretRecord, under key: KeyID?,
+        in txn: borrowing WriteTransaction
     ) throws -> Bool {
         for version in versions where version.value?.value.isEncryptedUnder(key) != true {
-            guard try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) != nil else { return false }
+            guard try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) != nil else {
+                return false
+            }
         }
         return true
     }
@@ -22,7 +25,8 @@ extension Transition {
     ///
     /// - Parameter history: See ``SecretReplication/Origin/historyThrough``.
     mutating func setVersions(
-        of record: inout SecretRecord, to versions: [SecretCopy<ReplicaValue>.Version], under key: KeyID?, keeping history: UInt64? = nil,
+        of record: inout SecretRecord, to versions: [SecretCopy<ReplicaValue>.Version], under key: KeyID?,
+        keeping history: UInt64? = nil,
         in txn: inout WriteTransaction
     ) throws {
         let known = record
@@ -32,7 +36,8 @@ extension Transition {
                 existing.labels = version.labels
                 record.versions.append(existing)
             } else if let value = version.value {
-                record.versions.append(try store(version, value, labels: version.labels, keyID: record.kmsKeyID, in: &txn))
+                record.versions.append(
+                    try store(version, value, labels: version.labels, keyID: record.kmsKeyID, in: &txn))
             }
         }
         if let history {
@@ -59,8 +64,11 @@ extension Transition {
         case .usable(let id): key = id
         case .unusable(let result): return result
         }
-        if mutation.level >= .v0_6, try !hasAllValues(versions, with: record, under: key, in: txn) { return .incomplete }
-        for version in versions where try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil {
+        if mutation.level >= .v0_6, try !hasAllValues(versions, with: record, under: key, in: txn) {
+            return .incomplete
+        }
+        for version in versions where try store.matchingVersion(of: record, sameAs: version, under: key, in: txn) == nil
+        {
             guard let value = version.value else { return .incomplete }
             // Replace a version with the same ID. It is either a different value, from history that one cluster has
             // lost, or the same value under another key.
@@ -68,23 +76,28 @@ extension Transition {
             if let former { try remove(former, in: &txn) }
             // Readers now get a different value, so watchers must be notified.
             if former?.isLabelled == true, mutation.level >= .v0_9 { record.touch(at: mutation.at) }
-            if record.versions.count >= StateLimits.versionsPerSecretMax, let oldest = record.versions.firstIndex(where: { !$0.isLabelled }) {
+            if record.versions.count >= StateLimits.versionsPerSecretMax,
+                let oldest = record.versions.firstIndex(where: { !$0.isLabelled })
+            {
                 try remove(record.versions.remove(at: oldest), in: &txn)
             }
-            record.versions.append(try store(version, value, labels: former?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
+            record.versions.append(
+                try store(version, value, labels: former?.labels ?? [], keyID: record.kmsKeyID, in: &txn))
         }
         try save(&record, replacing: SecretSortKeys(found), in: &txn)
         return .done
     }
 
     private mutating func store(
-        _ version: SecretCopy<ReplicaValue>.Version, _ value: ReplicaValue, labels: [StagingLabel], keyID: String?, in txn: inout WriteTransaction
+        _ version: SecretCopy<ReplicaValue>.Version, _ value: ReplicaValue, labels: [StagingLabel], keyID: String?,
+        in txn: inout WriteTransaction
     ) throws -> SecretVersion {
         let number = takeValueNumber()
         let new = NewVersion(id: version.id, kind: version.kind, value: value.value, fingerprint: value.fingerprint)
         try store(new, at: number, createdAt: version.createdAt, in: &txn)
         return SecretVersion(
-            id: version.id, createdAt: version.createdAt, labels: labels, kind: version.kind, fingerprint: value.fingerprint, valueNumber: number,
+            id: version.id, createdAt: version.createdAt, labels: labels, kind: version.kind,
+            fingerprint: value.fingerprint, valueNumber: number,
             kmsKeyID: value.value.isEncryptedUnder(nil) ? keyID : nil, expiry: value.expiry, author: version.author)
     }
 }

@@ -5,7 +5,8 @@ import State
 
 /// Records the results of deliveries to another region.
 extension Transition {
-    mutating func settle(_ settlements: [Settlement], region: String, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func settle(_ settlements: [Settlement], region: String, in txn: inout WriteTransaction) throws -> Outcome
+    {
         for settlement in settlements {
             let key = StateKeys.delivery(to: region, secret: settlement.number)
             if try isRoutineSettlement(settlement, at: key, in: txn) {
@@ -19,30 +20,41 @@ extension Transition {
 
     /// The fast path: whether an in-sync replica received the latest change, and no audit record needs the secret's
     /// name.
-    private func isRoutineSettlement(_ settlement: Settlement, at key: ShortBytes, in txn: borrowing WriteTransaction) throws -> Bool {
+    private func isRoutineSettlement(_ settlement: Settlement, at key: ShortBytes, in txn: borrowing WriteTransaction)
+        throws -> Bool
+    {
         guard settlement.result == .done, settlement.isWhole, mutation.origin == nil else { return false }
         guard let row = try tables.deliveries.raw.get(key.span.bytes, in: txn) else { return false }
-        return try store.decode(tables.deliveries) { try DeliveryRow.positionIfBehind(decoding: row) } == settlement.position
+        return try store.decode(tables.deliveries) { try DeliveryRow.positionIfBehind(decoding: row) }
+            == settlement.position
     }
 
     private mutating func settle(_ settlement: Settlement, region: String, in txn: inout WriteTransaction) throws {
         guard let known = try store.deliveryRow(to: region, settlement.number, in: txn) else { return }
-        let isFinal = settlement.result == .done ? settlement.isWhole : settlement.result != .incomplete && !settlement.result.isRetryable
+        let isFinal =
+            settlement.result == .done
+            ? settlement.isWhole : settlement.result != .incomplete && !settlement.result.isRetryable
         if isFinal || settlement.result.isRetryable, mutation.origin != nil, known.changedSince != nil {
-            let secret = store.scope.arn(account: known.key.account, SecretReference(name: known.key.name, suffix: known.suffix))
+            let secret = store.scope.arn(
+                account: known.key.account, SecretReference(name: known.key.name, suffix: known.suffix))
             note("ReplicationSent", on: secret, region: region, settlement.result)
             // An orphaned replica is kept, since it may be the last copy: it was promoted after the snapshot, or the
             // primary's region was restored too.
-            if known.kind == .wanted, settlement.result == .detached { note("ReplicaOrphaned", on: secret, ["region": region]) }
+            if known.kind == .wanted, settlement.result == .detached {
+                note("ReplicaOrphaned", on: secret, ["region": region])
+            }
         }
         var row = known
         if case .behind(let number) = known.kind {
-            row.kind = settlement.result == .done ? .behind(valuesThrough: max(number, settlement.valuesThrough ?? 0)) : .changed
+            row.kind =
+                settlement.result == .done
+                ? .behind(valuesThrough: max(number, settlement.valuesThrough ?? 0)) : .changed
         }
         // If the secret changed again after it was sent, measure its lag from now.
         if isFinal { row.since = mutation.at }
         if isFinal, settlement.position == row.position {
-            try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.number).span.bytes, in: &txn)
+            try delete(
+                tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.number).span.bytes, in: &txn)
         } else if isFinal || row != known {
             try save(row, to: region, of: settlement.number, in: &txn)
         }
@@ -51,7 +63,9 @@ extension Transition {
     }
 
     /// - Parameter row: The delivery row before this settlement.
-    private mutating func settleReplica(_ settlement: Settlement, region: String, _ row: DeliveryRow, in txn: inout WriteTransaction) throws {
+    private mutating func settleReplica(
+        _ settlement: Settlement, region: String, _ row: DeliveryRow, in txn: inout WriteTransaction
+    ) throws {
         guard case .primary(var replicas, let former)? = try store.replication(of: settlement.number, in: txn),
             let replicaIndex = replicas.firstIndex(where: { $0.region == region && $0.request == settlement.request })
         else { return }
@@ -62,12 +76,15 @@ extension Transition {
         }
         if settlement.result == .detached {
             replicas.remove(at: replicaIndex)
-            try delete(tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.number).span.bytes, in: &txn)
+            try delete(
+                tables.deliveries, key: StateKeys.delivery(to: region, secret: settlement.number).span.bytes, in: &txn)
         } else {
             replicas[replicaIndex].settle(settlement)
             // A refusal is final: a later change must not overwrite on that caller's behalf. But keep the requester if
             // a newer request may have set it.
-            if settlement.result.isOverwriteRefusal, settlement.position == row.position { replicas[replicaIndex].requester = nil }
+            if settlement.result.isOverwriteRefusal, settlement.position == row.position {
+                replicas[replicaIndex].requester = nil
+            }
         }
         guard replicas != old else { return }
         try save(.primary(replicas, former: former), of: settlement.number, row.key, row.suffix, in: &txn)
@@ -84,7 +101,8 @@ extension SecretReplication.Replica {
             if settlement.isWhole { status = .inSync }
         // Send all values again. If that also fails, the replica itself is missing, so start over as for a new one.
         case .incomplete: valuesThrough = valuesThrough == 0 ? nil : 0
-        case .nameTaken, .keyNotFound, .noAccount, .superseded, .keyDisabled, .keyPendingDeletion, .unreadable, .keyDenied, .overwriteDenied,
+        case .nameTaken, .keyNotFound, .noAccount, .superseded, .keyDisabled, .keyPendingDeletion, .unreadable,
+            .keyDenied, .overwriteDenied,
             .overwriteUndecided, .diskLow:
             status = .failed(settlement.result)
         case .detached, .takenOver: break

@@ -24,7 +24,8 @@ package struct AccountReplicator: LeaderTask {
                 if hasReplicas { try await runRound(with: state, &backoff) }
                 await state.sleep(hasReplicas ? Self.pollInterval : Self.idlePollInterval)
             } catch {
-                services.state.logger.error("secrets cannot be read for their replicas in other accounts", metadata: ["error": "\(error)"])
+                services.state.logger.error(
+                    "secrets cannot be read for their replicas in other accounts", metadata: ["error": "\(error)"])
                 await state.sleep(Self.idlePollInterval)
             }
         }
@@ -36,7 +37,9 @@ package struct AccountReplicator: LeaderTask {
         var copies = try store.pendingCopies(after: 0, skipping: backoff, limit: Self.batchSize)
         while let last = copies.last, !Task.isCancelled {
             let commands = try copies.compactMap { copy in
-                try command(for: copy, &backoff).map { (account: copy.primary.account, command: Command.accountReplica($0)) }
+                try command(for: copy, &backoff).map {
+                    (account: copy.primary.account, command: Command.accountReplica($0))
+                }
             }
             await state.propose(all: commands)
             copies = try store.pendingCopies(after: last.delivery.number, skipping: backoff, limit: Self.batchSize)
@@ -59,6 +62,7 @@ package struct AccountReplicator: LeaderTask {
         guard let arn = copy.role else { return true }
         guard let role = try ReplicationRole(arn, for: store.arn(of: copy.primary), services) else { return false }
         return try role.isAllowed(
-            ReplicationKeyPermission.decrypting(copy.primary, services) + ReplicationKeyPermission.encrypting(copy.primary.versions.map(\.id), for: copy.replica, services))
+            ReplicationKeyPermission.decrypting(copy.primary, services)
+                + ReplicationKeyPermission.encrypting(copy.primary.versions.map(\.id), for: copy.replica, services))
     }
 }

@@ -35,7 +35,8 @@ struct ReplicaFindings: Sendable {
             "Pair the regions again, or call StopReplicationToReplica on each secret and run: conclave region accounts leave --data-dir DIRECTORY"
         return Finding(
             "region-rejoin-needed", .critical, subject: "region \(region)",
-            text: "Region \(region) has taken over \(what). This region still serves what it had before, which may be out of date, and refuses "
+            text:
+                "Region \(region) has taken over \(what). This region still serves what it had before, which may be out of date, and refuses "
                 + "changes to it.",
             advice: isPaired ? "conclave region rejoin \(region) --data-dir DIRECTORY" : unpaired)
     }
@@ -47,7 +48,8 @@ struct ReplicaFindings: Sendable {
             return [
                 Finding(
                     "region-paused", .warning, subject: subject,
-                    text: "The region gets no changes, because an operator or a restore has paused it. Its replicas and accounts grow stale.",
+                    text:
+                        "The region gets no changes, because an operator or a restore has paused it. Its replicas and accounts grow stale.",
                     advice: "conclave region resume \(name) --data-dir DIRECTORY")
             ]
         }
@@ -57,7 +59,8 @@ struct ReplicaFindings: Sendable {
             findings.append(
                 Finding(
                     "region-unreachable", .warning, subject: subject,
-                    text: "Region \(name) \(fault). Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'.",
+                    text:
+                        "Region \(name) \(fault). Bring back its nodes or the network. If it is lost, take over with 'conclave region promote'.",
                     advice: "conclave region list --data-dir DIRECTORY"))
         }
         let lag = try RegionLag(of: name, in: store, at: now)
@@ -66,8 +69,10 @@ struct ReplicaFindings: Sendable {
                 Finding(
                     "region-lagging", .warning, subject: subject,
                     text: "Changes that the region has not confirmed: \(lag.changeCount). It serves older values"
-                        + (lag.accountCount > 0 ? ", and keys and rights that were revoked here may still work there." : "."),
-                    advice: "conclave region list --data-dir DIRECTORY", since: now.adding(milliseconds: -Int64(lag.seconds * 1_000))))
+                        + (lag.accountCount > 0
+                            ? ", and keys and rights that were revoked here may still work there." : "."),
+                    advice: "conclave region list --data-dir DIRECTORY",
+                    since: now.adding(milliseconds: -Int64(lag.seconds * 1_000))))
         }
         return findings
     }
@@ -84,7 +89,8 @@ struct ReplicaFindings: Sendable {
                     findings.append(
                         Finding(
                             "region-not-rejoined", .warning, subject: "region \(region)",
-                            text: "The region is back, and still serves its old values of the secrets that this region took over: \(entries.count). "
+                            text:
+                                "The region is back, and still serves its old values of the secrets that this region took over: \(entries.count). "
                                 + "Run the command on a node of \(region).",
                             advice: "conclave region rejoin \(store.scope.region) --data-dir ITS_DIRECTORY"))
                 case .failed: findings += try list(entries.lazy.map(\.key)) { try failedReplica(row: $0, in: txn) }
@@ -102,7 +108,8 @@ struct ReplicaFindings: Sendable {
             guard case .failed(let result) = replica.status, result != .superseded else { continue }
             let key = replica.kmsKeyID == nil ? "" : ",KmsKeyId=KEY"
             let retryCommand = AWSCommand.text(
-                "secretsmanager", "replicate-secret-to-regions", "--secret-id", "\(arn)", "--add-replica-regions", "Region=\(replica.region)\(key)")
+                "secretsmanager", "replicate-secret-to-regions", "--secret-id", "\(arn)", "--add-replica-regions",
+                "Region=\(replica.region)\(key)")
             return Finding(
                 "replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
                 text: "The replica in \(replica.region) has failed: \(result.reason(for: replica, of: row.key))",
@@ -111,7 +118,8 @@ struct ReplicaFindings: Sendable {
         return nil
     }
 
-    private static let waitAdvice = "Fix the cause. The cluster then tries again within five minutes, or at the secret's next change."
+    private static let waitAdvice =
+        "Fix the cause. The cluster then tries again within five minutes, or at the secret's next change."
 
     private func crossAccountFindings() throws -> [Finding] {
         try store.withIndex(DeliveryGroup.self) { index, txn in
@@ -130,12 +138,15 @@ struct ReplicaFindings: Sendable {
         let arn = store.scope.arn(account: row.key.account, SecretReference(name: row.key.name, suffix: row.suffix))
         return Finding(
             "account-replica-failed", .warning, subject: "\(arn)", owner: .secret(row.key.account, arn: "\(arn)"),
-            text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))", advice: Self.waitAdvice,
+            text: "The replica \(association.replica) has failed: \(association.result.reason(key: nil, at: ""))",
+            advice: Self.waitAdvice,
             since: row.since, grace: Self.grace)
     }
 
     /// Builds findings for the first rows, and summarizes the rest as a count.
-    private func list(_ rows: some RandomAccessCollection<[UInt8]>, _ finding: ([UInt8]) throws -> Finding?) rethrows -> [Finding] {
+    private func list(_ rows: some RandomAccessCollection<[UInt8]>, _ finding: ([UInt8]) throws -> Finding?) rethrows
+        -> [Finding]
+    {
         let listed = try rows.prefix(scope.listedMax).compactMap(finding)
         guard let last = listed.last, rows.count > listed.count else { return listed }
         return listed + [last.overflow(rows.count - listed.count)]

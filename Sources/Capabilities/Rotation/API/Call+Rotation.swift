@@ -33,7 +33,9 @@ extension Call {
 
     /// Enforces explicit denies of the AWS action `operation`. Needed by `conclave` operations that do part of an AWS
     /// operation, because policies written for AWS deny only the AWS action.
-    func requireNoDeny(of operation: String, condition: @escaping (ConditionKey) -> ContextValue? = { _ in nil }) throws(APIError) {
+    func requireNoDeny(of operation: String, condition: @escaping (ConditionKey) -> ContextValue? = { _ in nil })
+        throws(APIError)
+    {
         let check = try services.authorizer.check(resource, self, condition: condition)
         let action = Action("secretsmanager:\(operation)")
         if try check.isDenied(action) { try check.require(action) }
@@ -42,7 +44,8 @@ extension Call {
     /// Resolves the given function, or else the secret's configured one. Both the caller and Secrets Manager must be
     /// allowed to invoke it.
     func rotationFunction(
-        _ given: String?, for secret: SecretRecord, condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
+        _ given: String?, for secret: SecretRecord,
+        condition: @escaping @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     ) throws(APIError) -> Reply<LambdaFunction> {
         if let refusal = secret.readOnlyRefusal { throw APIError(refusal) }
         guard let text = given?.isEmpty == false ? given : secret.rotation?.settings?.function else {
@@ -51,12 +54,15 @@ extension Call {
         guard let name = FunctionARN(text, in: services.scope) else {
             throw APIError(
                 .invalidRequest,
-                "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:\(region):<account>:function:<functionName>.")
+                "Invalid rotation Lambda ARN. Ensure the ARN matches format arn:aws:lambda:\(region):<account>:function:<functionName>."
+            )
         }
         return try read { try $0.function(name) }.map { function throws(APIError) in
             try services.authorizer.check(.function(name), self, condition: condition).require(Action(Invoke.right))
             // AWS's RotateSecret does not distinguish a missing function from a forbidden one, but TestRotation does.
-            if function == nil, endpoint.operation is TestRotation.Type { throw APIError(.resourceNotFound, "Function not found: \(name)") }
+            if function == nil, endpoint.operation is TestRotation.Type {
+                throw APIError(.resourceNotFound, "Function not found: \(name)")
+            }
             guard var function, function.canRotate(arn(of: secret)) else { throw .cannotInvoke }
             function.arn = name
             return function
@@ -70,7 +76,8 @@ extension Call {
         return try read { try $0.value(at: address, VersionSelector()) }.map { found throws(APIError) -> NewVersion? in
             guard case .success(let stored) = found else { return nil }
             do {
-                return try store.valueCipher.copy(of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
+                return try store.valueCipher.copy(
+                    of: stored, as: .random(), at: now, under: try store.material(of: stored.value), by: principal.arn)
             } catch {
                 if let failure = error as? KeyFailure { throw decryptionError(APIError(key: failure)) }
                 store.suspectDamage()
@@ -80,12 +87,16 @@ extension Call {
     }
 
     /// Validates a `RotationToken`, which is good for one version of one secret while its step runs.
-    package func check(rotationToken: SecretBytes, for version: VersionID, of secret: SecretTarget) throws(APIError) -> Reply<Void> {
+    package func check(rotationToken: SecretBytes, for version: VersionID, of secret: SecretTarget) throws(APIError)
+        -> Reply<Void>
+    {
         let id = InvocationID(rotationToken.withUnsafeBytes { String(decoding: $0, as: UTF8.self) })
         return try requireLive(secret).flatMap { record throws(APIError) in
             try read { try $0.invocation(id, of: record.account) }.map { invocation throws(APIError) in
                 guard case .step(_, record.reference, version, _)? = invocation?.purpose else {
-                    throw APIError(.invalidRequest, "The RotationToken is not that of a step which runs for this version of this secret.")
+                    throw APIError(
+                        .invalidRequest,
+                        "The RotationToken is not that of a step which runs for this version of this secret.")
                 }
             }
         }

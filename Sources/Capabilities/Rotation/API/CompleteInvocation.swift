@@ -39,15 +39,23 @@ enum CompleteInvocation: Operation {
 
     /// Returns the part of a result that is stored. A direct invocation keeps its whole result. A rotation step keeps
     /// one message with the secret's values masked, since error messages can quote anything.
-    private static func storedResult(of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call) throws -> InvocationResult {
+    private static func storedResult(
+        of result: InvocationResult, _ invocation: Invocation, _ store: StateStore, _ call: Call
+    ) throws -> InvocationResult {
         guard case .step(_, let secret, _, let isTest) = invocation.purpose else {
             let limit = StateLimits.functionPayloadBytesMax
             if result.text.utf8.count <= limit { return result }
-            return .failure("Function.ResponseSizeTooLarge", "Response payload size exceeded maximum allowed payload size (\(limit) bytes).")
+            return .failure(
+                "Function.ResponseSizeTooLarge",
+                "Response payload size exceeded maximum allowed payload size (\(limit) bytes).")
         }
         var members = Members((try? JSONReader.read(result.text.utf8.span.bytes)) ?? .null)
-        let parts = (result.isError ? ["errorType", "errorMessage"] : ["message"]).compactMap { members.optional($0, StringShape()) }
-        var message = parts.isEmpty && result.isError ? "The function failed without an error message." : parts.joined(separator: ": ")
+        let parts = (result.isError ? ["errorType", "errorMessage"] : ["message"]).compactMap {
+            members.optional($0, StringShape())
+        }
+        var message =
+            parts.isEmpty && result.isError
+            ? "The function failed without an error message." : parts.joined(separator: ": ")
         if !result.isError, !isTest {
             // A successful step keeps only its notes. Nodes older than release 0.9 would drop them.
             guard let notes = message.firstRange(of: "Note: "), try store.level() >= .v0_9 else {
@@ -55,7 +63,8 @@ enum CompleteInvocation: Operation {
             }
             message.removeSubrange(..<notes.lowerBound)
         }
-        let address = SecretAddress(key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
+        let address = SecretAddress(
+            key: SecretKey(account: invocation.key.account, name: secret.name), suffix: secret.suffix)
         // Masking reveals whether a guess was right, so keep the message only if the function is allowed to read the
         // value.
         let function = try store.function(of: invocation)
@@ -91,8 +100,11 @@ enum GetFunctionCode: Operation {
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.read { store -> PlainOutput? in
-            let function = try store.function(FunctionARN(FunctionKey(account: call.account, name: input.function), in: store.scope))
-            guard function?.content.codeHash == input.hash, let id = function?.code, let part = try store.code(id, part: input.part) else {
+            let function = try store.function(
+                FunctionARN(FunctionKey(account: call.account, name: input.function), in: store.scope))
+            guard function?.content.codeHash == input.hash, let id = function?.code,
+                let part = try store.code(id, part: input.part)
+            else {
                 return nil
             }
             return PlainOutput { json in

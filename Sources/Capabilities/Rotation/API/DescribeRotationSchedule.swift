@@ -29,9 +29,12 @@ enum DescribeRotationSchedule: SecretOperation {
             return try call.read { store in
                 var rotation = try store.rotationReport(of: record).rotation
                 let previousSettings = rotation.settings
-                rotation.settings = RotationSettings(function: "", rules: given ?? previousSettings?.rules, isEnabled: true)
+                rotation.settings = RotationSettings(
+                    function: "", rules: given ?? previousSettings?.rules, isEnabled: true)
                 rotation.run = nil
-                let keepsWindow = !input.rotatesImmediately && previousSettings?.isEnabled == true && rotation.settings?.rules == previousSettings?.rules
+                let keepsWindow =
+                    !input.rotatesImmediately && previousSettings?.isEnabled == true
+                    && rotation.settings?.rules == previousSettings?.rules
                 if !keepsWindow { rotation.scheduleNextWindow(after: call.now) }
                 let planned = upcoming(rotation, secret: record.number, from: call.now)
                 return PlainOutput { json in

@@ -13,8 +13,11 @@ package final class FunctionSessions: RunnerSessionIssuer {
     package func requireActiveClaim(_ claim: Session.RunnerClaim, _ call: Call) throws(APIError) -> Reply<Call> {
         guard let owner = AccountID(claim.account) else { throw .unrecognizedClient }
         return try call.current().flatMap { call throws(APIError) in
-            try call.read { try $0.claimedInvocation(of: owner, number: claim.number) }.map { found throws(APIError) -> Call in
-                guard let found, found.claim?.nonce == claim.nonce, let end = found.deadline, end > call.now else { throw .unrecognizedClient }
+            try call.read { try $0.claimedInvocation(of: owner, number: claim.number) }.map {
+                found throws(APIError) -> Call in
+                guard let found, found.claim?.nonce == claim.nonce, let end = found.deadline, end > call.now else {
+                    throw .unrecognizedClient
+                }
                 if case .answer = found.purpose { throw .unrecognizedClient }
                 return call
             }

@@ -16,7 +16,9 @@ struct InvocationID: CustomStringConvertible, Sendable {
 
     init?(_ text: String) {
         let digits = text.filter { $0 != "-" }
-        guard digits.count == 32, let nonce = UInt64(digits.prefix(16), radix: 16), let number = UInt64(digits.suffix(16), radix: 16) else {
+        guard digits.count == 32, let nonce = UInt64(digits.prefix(16), radix: 16),
+            let number = UInt64(digits.suffix(16), radix: 16)
+        else {
             return nil
         }
         self.number = number

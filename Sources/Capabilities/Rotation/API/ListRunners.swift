@@ -21,7 +21,9 @@ enum ListRunners: Operation {
             let output = call.eventLoop.makeFutureWithTask {
                 let (runners, isComplete) = try await registry.sightings(of: call.account)
                 return PlainOutput { json in
-                    json.array("Runners", runners) { json, each in json.object { write(each, running: busy[each.runner.name] ?? 0, to: &$0) } }
+                    json.array("Runners", runners) { json, each in
+                        json.object { write(each, running: busy[each.runner.name] ?? 0, to: &$0) }
+                    }
                     json.member("Complete", isComplete)
                 }
             }

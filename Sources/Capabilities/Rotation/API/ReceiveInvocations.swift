@@ -49,16 +49,22 @@ enum ReceiveInvocations: Operation {
         // While rotations are paused, return nothing, not even invocations that the original cluster had assigned to
         // this runner.
         guard try !call.store.runQuery({ try $0.areRotationsPaused() }) else {
-            return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) { try $0.areRotationsPaused() ? nil : true }
-                .map { _ in Output() }
+            return try call.wait(until: .now() + .seconds(min(input.waitSeconds, waitSecondsMax))) {
+                try $0.areRotationsPaused() ? nil : true
+            }
+            .map { _ in Output() }
         }
         return try call.current().flatMap { call throws(APIError) in
-            try call.read { (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0)) }.flatMap { found throws(APIError) in
+            try call.read {
+                (own: try claimedInvocations(by: input, call, $0), next: try claimCommands(for: input, call, $0))
+            }.flatMap { found throws(APIError) in
                 // This is a retry after a lost response, so return the invocations that this receipt already claimed.
                 guard found.own.isEmpty else { return try assign(found.own, call) }
                 guard found.next.isEmpty else {
-                    return try call.propose(found.next).flatMap { _ throws(APIError) in try call.read { try claimedInvocations(by: input, call, $0) } }
-                        .flatMap { own throws(APIError) in try assign(own, call) }
+                    return try call.propose(found.next).flatMap { _ throws(APIError) in
+                        try call.read { try claimedInvocations(by: input, call, $0) }
+                    }
+                    .flatMap { own throws(APIError) in try assign(own, call) }
                 }
                 // New work only ends the long poll. The next call claims it, since this call's runner may be gone by
                 // then. Scheduled work also ends the poll, because it becomes an invocation only through a log entry
@@ -75,27 +81,38 @@ enum ReceiveInvocations: Operation {
         // Events of direct invocations may be large, so a response contains at most one.
         let count = waiting.prefix { $0.secret != nil }.count + 1
         return try waiting.prefix(count).map { invocation in
-            let claim = InvocationClaim(nonce: SecureRandom.identifier().low, receipt: input.receipt, runner: input.runner)
+            let claim = InvocationClaim(
+                nonce: SecureRandom.identifier().low, receipt: input.receipt, runner: input.runner)
             let seconds = try store.function(of: invocation)?.claimSeconds ?? LambdaFunction.marginSeconds
             return .claim(invocation.key, claim, until: call.services.now().adding(milliseconds: seconds * 1_000))
         }
     }
 
-    private static func claimedInvocations(by input: Input, _ call: Call, _ store: StateStore) throws -> [(Invocation, LambdaFunction?)] {
-        try store.claimedInvocations(of: call.account).filter { $0.claim?.receipt == input.receipt }.map { ($0, try store.function(of: $0)) }
+    private static func claimedInvocations(by input: Input, _ call: Call, _ store: StateStore) throws -> [(
+        Invocation, LambdaFunction?
+    )] {
+        try store.claimedInvocations(of: call.account).filter { $0.claim?.receipt == input.receipt }.map {
+            ($0, try store.function(of: $0))
+        }
     }
 
     /// Builds the response. An invocation that cannot run is completed here as a failure, with the reason.
-    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call) throws(APIError) -> Reply<Output> {
+    private static func assign(_ claimed: [(Invocation, LambdaFunction?)], _ call: Call) throws(APIError) -> Reply<
+        Output
+    > {
         var output = Output()
         var completions: [FunctionCommand] = []
         for (invocation, function) in claimed {
             guard let id = InvocationID(invocation) else { continue }
             do throws(APIError) {
-                if let assignment = try InvocationAssignment(invocation, id, function, call) { output.assignments.append(assignment) }
+                if let assignment = try InvocationAssignment(invocation, id, function, call) {
+                    output.assignments.append(assignment)
+                }
             } catch {
                 let reason = error.message ?? ""
-                let result = invocation.secret == nil ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
+                let result =
+                    invocation.secret == nil
+                    ? .failure(error.code.wire.type, reason) : InvocationResult(isError: true, text: reason)
                 completions.append(.complete(invocation.key, nonce: id.nonce, secret: invocation.secret?.name, result))
             }
         }
@@ -114,7 +131,9 @@ struct InvocationAssignment: OutputStructure {
     /// Evaluates the function, its permission and its role as they are now, separately for each step.
     ///
     /// - Returns: Nil if the invocation has completed or timed out.
-    fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call) throws(APIError) {
+    fileprivate init?(_ invocation: Invocation, _ id: InvocationID, _ function: LambdaFunction?, _ call: Call)
+        throws(APIError)
+    {
         guard let end = invocation.deadline, end > call.now else { return nil }
         guard let function else { throw .functionNotFound(invocation.key.function) }
         switch invocation.purpose {
@@ -157,6 +176,7 @@ extension LambdaFunction {
 
 extension StateStore {
     func function(of invocation: Invocation) throws -> LambdaFunction? {
-        try function(FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: scope))
+        try function(
+            FunctionARN(FunctionKey(account: invocation.key.account, name: invocation.key.function), in: scope))
     }
 }

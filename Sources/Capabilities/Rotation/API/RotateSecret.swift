@@ -40,10 +40,13 @@ package enum RotateSecret: SecretOperation {
         let token = try requireToken(input.token, orElse: .invalidParameter)
         return try call.requireLive(secret).flatMap { record throws(APIError) in
             let rules = try input.rules?.rules(allowsShortSchedules: call.services.takesShortSchedules)
-            return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap { function throws(APIError) in
+            return try call.rotationFunction(input.lambdaARN, for: record) { condition($0, of: input) }.flatMap {
+                function throws(APIError) in
                 let start: Reply<RotationCommand.Start> =
-                    input.rotatesImmediately == false ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
-                return try start.flatMap { start throws(APIError) in try call.rotate(record, .rotate(function: function.arn.qualified, rules, start))
+                    input.rotatesImmediately == false
+                    ? try call.copyOfCurrentValue(of: record).map { .later(copy: $0) } : .now(.now(token: token))
+                return try start.flatMap { start throws(APIError) in
+                    try call.rotate(record, .rotate(function: function.arn.qualified, rules, start))
                 }
             }
         }
@@ -67,15 +70,20 @@ struct RotationRulesInput: InputStructure {
     func rules(allowsShortSchedules: Bool) throws(APIError) -> RotationRules? {
         guard duration == nil || automaticallyAfterDays != nil || scheduleExpression != nil else {
             throw APIError(
-                .invalidParameter, "You must provide a schedule expression or rotation frequency when using the duration option.")
+                .invalidParameter,
+                "You must provide a schedule expression or rotation frequency when using the duration option.")
         }
         guard automaticallyAfterDays == nil || scheduleExpression == nil else {
-            throw APIError(.invalidParameter, "You cannot specify both rotation frequency and schedule expression together.")
+            throw APIError(
+                .invalidParameter, "You cannot specify both rotation frequency and schedule expression together.")
         }
         guard automaticallyAfterDays != nil || scheduleExpression != nil else { return nil }
-        let rules = RotationRules(days: automaticallyAfterDays.map { UInt16($0) }, expression: scheduleExpression, duration: duration)
+        let rules = RotationRules(
+            days: automaticallyAfterDays.map { UInt16($0) }, expression: scheduleExpression, duration: duration)
         do throws(ScheduleError) {
-            if try RotationSchedule(rules).isRateInSeconds, !allowsShortSchedules { throw RotationSchedule.rateOutOfRange }
+            if try RotationSchedule(rules).isRateInSeconds, !allowsShortSchedules {
+                throw RotationSchedule.rateOutOfRange
+            }
         } catch {
             // AWS's message for this case is unknown.
             throw APIError(.invalidParameter, "Invalid rotation schedule. \(error.reason)")
@@ -98,7 +106,9 @@ struct ExternalRotationItem: InputStructure {
 package enum CancelRotateSecret: SecretOperation {
     static let name = "CancelRotateSecret"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        RotationOutput
+    > {
         try call.requireLive(secret).flatMap { record throws(APIError) in
             // There is nothing to write. Skipping the proposal lets this call work while nodes of an older release are
             // running.

@@ -8,7 +8,9 @@ internal import State
 package enum RetryRotation: SecretOperation {
     static let name = "RetryRotation"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        RotationOutput
+    > {
         try call.requireNoDeny(of: RotateSecret.name)
         return try call.requireLive(secret).flatMap { record throws(APIError) in try call.rotate(record, .retry) }
     }
@@ -18,7 +20,9 @@ package enum RetryRotation: SecretOperation {
 package enum AbandonRotation: SecretOperation {
     static let name = "AbandonRotation"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        RotationOutput
+    > {
         try call.requireNoDeny(of: CancelRotateSecret.name)
         return try call.requireLive(secret).flatMap { record throws(APIError) in try call.rotate(record, .abandon) }
     }
@@ -27,7 +31,9 @@ package enum AbandonRotation: SecretOperation {
 /// Runs AWS's test rotation without enabling rotation, and checks the permissions that the other three steps need.
 package enum TestRotation: SecretOperation {
     static let name = "TestRotation"
-    private static let requiredActions = ["DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage"]
+    private static let requiredActions = [
+        "DescribeSecret", "GetSecretValue", "PutSecretValue", "UpdateSecretVersionStage",
+    ]
 
     struct Input: SecretInput {
         let secretID: String
@@ -44,7 +50,9 @@ package enum TestRotation: SecretOperation {
     }
 
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
-        let given = input.function.map { FunctionARN($0, of: secret.address?.key.account, in: call.services.scope)?.qualified ?? $0 }
+        let given = input.function.map {
+            FunctionARN($0, of: secret.address?.key.account, in: call.services.scope)?.qualified ?? $0
+        }
         try call.requireNoDeny(of: RotateSecret.name) { key in
             switch key {
             case .known(.rotationFunction): given.map { .text($0) }
@@ -58,16 +66,23 @@ package enum TestRotation: SecretOperation {
                 let role = try FunctionRole(of: function, call)
                 try role.require(requiredActions, on: SecretAddress(key: record.key, suffix: record.suffix), call)
                 try role.requireKey(of: record, call)
-                let state = try call.read { (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level()) }
+                let state = try call.read {
+                    (rotation: try $0.rotationReport(of: record).rotation, level: try $0.level())
+                }
                 return try state.flatMap { now throws(APIError) in
-                    guard input.supportsCheck, now.level >= .v0_9, let run = now.rotation.stalledRun else { return try startTest(function, record, call) }
-                    return try startCheck(function, record, beside: run, isPasswordSet: now.rotation.hasSetPassword, call)
+                    guard input.supportsCheck, now.level >= .v0_9, let run = now.rotation.stalledRun else {
+                        return try startTest(function, record, call)
+                    }
+                    return try startCheck(
+                        function, record, beside: run, isPasswordSet: now.rotation.hasSetPassword, call)
                 }
             }
         }
     }
 
-    private static func startTest(_ function: LambdaFunction, _ record: SecretRecord, _ call: Call) throws(APIError) -> Reply<RotationOutput> {
+    private static func startTest(_ function: LambdaFunction, _ record: SecretRecord, _ call: Call) throws(APIError)
+        -> Reply<RotationOutput>
+    {
         try call.copyOfCurrentValue(of: record).flatMap { copy throws(APIError) in
             guard let copy else { throw APIError(StoreFailure.labelNotFound(.current)) }
             return try call.rotate(record, .test(function: function.arn.qualified, copy: copy))
@@ -81,13 +96,16 @@ package enum TestRotation: SecretOperation {
         _ function: LambdaFunction, _ record: SecretRecord, beside run: RotationRun, isPasswordSet: Bool, _ call: Call
     ) throws(APIError) -> Reply<RotationOutput> {
         let handler = function.content.handler
-        guard isPasswordSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler else {
+        guard isPasswordSet || handler.hasPrefix(BuiltInFunction.prefix) && handler != BuiltInFunction.url.handler
+        else {
             throw APIError(
                 .invalidRequest,
                 "The role has its rights. The function itself can only test the version with AWSPENDING, and setSecret has not succeeded for it yet. "
                     + "'conclave rotation show' has the error, and 'conclave rotation retry' tries again.")
         }
-        guard let version = isPasswordSet ? run.token : record.version(labelled: .current)?.id else { throw APIError(StoreFailure.labelNotFound(.current)) }
+        guard let version = isPasswordSet ? run.token : record.version(labelled: .current)?.id else {
+            throw APIError(StoreFailure.labelNotFound(.current))
+        }
         return try call.rotate(record, .check(function: function.arn.qualified, version: version))
     }
 }

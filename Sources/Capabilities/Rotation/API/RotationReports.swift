@@ -8,9 +8,13 @@ enum DescribeRotation: SecretOperation {
     static let name = "DescribeRotation"
     static let isReadOnly = true
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<RotationStatus> {
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        RotationStatus
+    > {
         try call.require(secret).flatMap { record throws(APIError) in
-            try call.read { RotationStatus(report: try $0.rotationReport(of: record), arn: $0.arn(of: record), hasDetails: true) }
+            try call.read {
+                RotationStatus(report: try $0.rotationReport(of: record), arn: $0.arn(of: record), hasDetails: true)
+            }
         }
     }
 }
@@ -42,9 +46,12 @@ enum ListRotations: Operation {
         var query = ListQuery(account: call.account)
         query.order = .name
         query.limit = StateLimits.secretsPerPageMax
-        return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap { page throws(APIError) in
+        return try call.list(query, token: input.nextToken, call.pageScope([])) { $0.rotation?.settings != nil }.flatMap
+        { page throws(APIError) in
             try call.read { store in
-                let all = try page.records.map { RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false) }
+                let all = try page.records.map {
+                    RotationStatus(report: try store.rotationReport(of: $0), arn: store.arn(of: $0), hasDetails: false)
+                }
                 return PlainOutput { json in
                     json.member("Rotations", objects: all)
                     if let token = page.nextToken { json.member("NextToken", token) }
@@ -54,8 +61,11 @@ enum ListRotations: Operation {
     }
 
     /// Returns one page of troubled rotations. Uses the index, so failing secrets are found without a scan.
-    private static func listTroubled(of account: AccountID, at now: Timestamp, in store: StateStore) throws -> PlainOutput {
-        let (arns, hasMore) = try store.secretsWithRotationProblems(of: account, at: now, limit: StateLimits.secretsPerPageMax)
+    private static func listTroubled(of account: AccountID, at now: Timestamp, in store: StateStore) throws
+        -> PlainOutput
+    {
+        let (arns, hasMore) = try store.secretsWithRotationProblems(
+            of: account, at: now, limit: StateLimits.secretsPerPageMax)
         let all = try arns.compactMap { arn in
             try store.record(at: SecretAddress(key: SecretKey(account: account, name: arn.name), suffix: arn.suffix))
                 .map { RotationStatus(report: try store.rotationReport(of: $0), arn: arn, hasDetails: false) }
@@ -122,7 +132,9 @@ extension RotationSummary {
         json.member("RotationEnabled", settings.isEnabled)
         json.member("RotationLambdaARN", settings.function)
         if let rules = settings.rules {
-            let days = rules.days.map(Int64.init) ?? settings.schedule?.daysApart(after: nextRotationAt ?? Timestamp(millisecondsSince1970: 0))
+            let days =
+                rules.days.map(Int64.init)
+                ?? settings.schedule?.daysApart(after: nextRotationAt ?? Timestamp(millisecondsSince1970: 0))
             json.object("RotationRules") { json in
                 if let days { json.member("AutomaticallyAfterDays", days) }
                 if let duration = rules.duration { json.member("Duration", duration) }

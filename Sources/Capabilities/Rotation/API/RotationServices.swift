@@ -10,9 +10,12 @@ extension Service {
     static let conclaveRotation = Service(
         name: "conclave", format: .json(targetPrefix: "Conclave."),
         operations: [
-            ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self, DescribeRotationSchedule.self,
+            ListRotations.self, DescribeRotation.self, RetryRotation.self, AbandonRotation.self, TestRotation.self,
+            DescribeRotationSchedule.self,
             ListRunners.self, ReceiveInvocations.self, GetFunctionCode.self, CompleteInvocation.self,
         ],
-        writes: .afterBarrier, recorded: RecordedParameters("ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
-        secretMembers: Shapes.secretMembers, components: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
+        writes: .afterBarrier,
+        recorded: RecordedParameters("ClientRequestToken CodeSha256 FunctionName IsError MaxResults Runner SecretId"),
+        secretMembers: Shapes.secretMembers,
+        components: secretComponents + [FunctionSessions.self, RunnerRegistry.self])
 }

@@ -10,7 +10,8 @@ extension Shapes {
 
 extension ShapePattern {
     /// `ScheduleExpressionType`.
-    static let scheduleExpression = ShapePattern(#"[0-9A-Za-z\(\)#\?\*\-\/, ]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "()#?*-/, "))
+    static let scheduleExpression = ShapePattern(
+        #"[0-9A-Za-z\(\)#\?\*\-\/, ]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "()#?*-/, "))
 
     /// `DurationType`: hours, `3h`.
     static let duration = ShapePattern("[0-9]+h") { bytes in

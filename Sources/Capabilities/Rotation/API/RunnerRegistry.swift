@@ -68,18 +68,25 @@ package final class RunnerRegistry: Component {
             .map { $0.flatMap { try? JSONDecoder().decode([Sighting].self, from: Data($0.readableBytesView)) } }
         var known: Set<Runner> = []
         let all = (ownSightings(of: account) + answers.flatMap { $0 ?? [] }).sorted { $0.secondsAgo < $1.secondsAgo }
-        return (Array(all.filter { known.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)), answers.allSatisfy { $0 != nil })
+        return (
+            Array(all.filter { known.insert($0.runner).inserted }.prefix(Self.runnersPerAccountMax)),
+            answers.allSatisfy { $0 != nil }
+        )
     }
 
     /// For another node, whose question is the number of an account.
     func answer(_ question: ByteBuffer) -> ByteBuffer {
-        guard let account = AccountID(String(buffer: question)), let json = try? JSONEncoder().encode(ownSightings(of: account)) else {
+        guard let account = AccountID(String(buffer: question)),
+            let json = try? JSONEncoder().encode(ownSightings(of: account))
+        else {
             return ByteBuffer()
         }
         return ByteBuffer(bytes: json)
     }
 
     private func ownSightings(of account: AccountID) -> [Sighting] {
-        (lastSeen.withLock { $0[account] } ?? [:]).map { Sighting(runner: $0.key, secondsAgo: (ContinuousClock.now - $0.value).components.seconds) }
+        (lastSeen.withLock { $0[account] } ?? [:]).map {
+            Sighting(runner: $0.key, secondsAgo: (ContinuousClock.now - $0.value).components.seconds)
+        }
     }
 }

@@ -16,7 +16,8 @@ struct ValueMask {
     private static let wordByteCountMax = 14
     /// Members of a database secret that are not masked, because error messages need to mention them.
     private static let unmaskedMembers: Set<String> = [
-        "engine", "host", "port", "dbname", "username", "masterarn", "ssl", "dbInstanceIdentifier", "servers", "rewriteconfig",
+        "engine", "host", "port", "dbname", "username", "masterarn", "ssl", "dbInstanceIdentifier", "servers",
+        "rewriteconfig",
     ]
 
     /// A decoded byte, and the range that it occupies in the original text.
@@ -55,7 +56,11 @@ struct ValueMask {
         }
         var shown: [UInt8] = []
         for index in bytes.indices {
-            if !isHidden[index] { shown.append(bytes[index]) } else if index == 0 || !isHidden[index - 1] { shown += "***".utf8 }
+            if !isHidden[index] {
+                shown.append(bytes[index])
+            } else if index == 0 || !isHidden[index - 1] {
+                shown += "***".utf8
+            }
         }
         return String(decoding: shown, as: UTF8.self)
     }
@@ -70,7 +75,9 @@ struct ValueMask {
                 secret.withUnsafeBytes { secret in
                     Self.forEachWindow(of: secret, length, skipping: isSkipped) { window, _ in
                         for start in starts.removeValue(forKey: window) ?? [] {
-                            for index in text[start].place.lowerBound..<text[start + length - 1].place.upperBound { isFound[index] = true }
+                            for index in text[start].place.lowerBound..<text[start + length - 1].place.upperBound {
+                                isFound[index] = true
+                            }
                         }
                     }
                 }
@@ -84,17 +91,27 @@ struct ValueMask {
         var word = bytes[run]
         if word.first?.isAlphanumeric == false { word.removeFirst() }
         if word.last?.isAlphanumeric == false { word.removeLast() }
-        guard word.count <= Self.wordByteCountMax, word.first?.isLetter == true, word.dropFirst().allSatisfy(\.isLowercase) else { return false }
+        guard word.count <= Self.wordByteCountMax, word.first?.isLetter == true,
+            word.dropFirst().allSatisfy(\.isLowercase)
+        else { return false }
         let before = bytes[..<word.startIndex].last
         let after = bytes[word.endIndex...]
-        guard before?.isQuoting != true, after.first?.isQuoting != true, !after.starts(with: "...".utf8) else { return false }
+        guard before?.isQuoting != true, after.first?.isQuoting != true, !after.starts(with: "...".utf8) else {
+            return false
+        }
         // A short match inside a longer word, such as "dev" in "device".
         if word.count < Self.windowByteCount, before?.isLetter == true || after.first?.isLetter == true { return true }
         let isWhole = before?.isAlphanumeric != true && after.first?.isAlphanumeric != true
-        if isWhole, secrets.contains(where: { $0.withUnsafeBytes { $0.split(whereSeparator: \.isFieldSeparator).contains { $0.elementsEqual(word) } } }) {
+        if isWhole,
+            secrets.contains(where: {
+                $0.withUnsafeBytes { $0.split(whereSeparator: \.isFieldSeparator).contains { $0.elementsEqual(word) } }
+            })
+        {
             return false
         }
-        return !secrets.contains { secret in secret.count <= run.count && secret.withUnsafeBytes { bytes[run].firstRange(of: $0) != nil } }
+        return !secrets.contains { secret in
+            secret.count <= run.count && secret.withUnsafeBytes { bytes[run].firstRange(of: $0) != nil }
+        }
     }
 
     /// Extends a match to whole words, excluding the surrounding spaces and quotes.
@@ -112,7 +129,9 @@ struct ValueMask {
         var start = 0
         while start < bytes.count {
             let digits = bytes[start...].dropFirst().prefix(2)
-            let escaped = bytes[start] == UInt8(ascii: "%") && digits.count == 2 ? UInt8(String(decoding: digits, as: UTF8.self), radix: 16) : nil
+            let escaped =
+                bytes[start] == UInt8(ascii: "%") && digits.count == 2
+                ? UInt8(String(decoding: digits, as: UTF8.self), radix: 16) : nil
             let end = start + (escaped == nil ? 1 : 3)
             text.append((escaped ?? bytes[start], start..<end))
             start = end
@@ -123,7 +142,8 @@ struct ValueMask {
     /// - Parameter visit: Receives each window of `length` consecutive bytes, packed into one integer, and its start
     ///   offset.
     private static func forEachWindow(
-        of bytes: some Sequence<UInt8>, _ length: Int, skipping isSkipped: (UInt8) -> Bool, _ visit: (UInt64, Int) -> Void
+        of bytes: some Sequence<UInt8>, _ length: Int, skipping isSkipped: (UInt8) -> Bool,
+        _ visit: (UInt64, Int) -> Void
     ) {
         var window: UInt64 = 0
         var count: Int = 0
@@ -139,14 +159,20 @@ extension UInt8 {
     fileprivate var isLowercase: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self) }
     fileprivate var isLetter: Bool { (self | 0x20).isLowercase }
     /// Bytes of non-ASCII characters also count as alphanumeric.
-    fileprivate var isAlphanumeric: Bool { isLetter || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) || self >= 0x80 }
+    fileprivate var isAlphanumeric: Bool {
+        isLetter || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) || self >= 0x80
+    }
     /// Whether the byte separates fields, as in `user:password@host` and `NAME=value`.
     fileprivate var isFieldSeparator: Bool { self <= UInt8(ascii: " ") || isQuoting || ":=@;&,/".utf8.contains(self) }
     /// Whether the byte is a quote or backslash, which SQL, JSON and shells add when they quote text.
-    fileprivate var isQuoting: Bool { self == UInt8(ascii: "\\") || self == UInt8(ascii: "'") || self == UInt8(ascii: "\"") }
+    fileprivate var isQuoting: Bool {
+        self == UInt8(ascii: "\\") || self == UInt8(ascii: "'") || self == UInt8(ascii: "\"")
+    }
 }
 
 extension String {
     /// The string with control characters replaced by spaces: a single line that is safe to print to a terminal.
-    var printable: String { String(UnicodeScalarView(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 })) }
+    var printable: String {
+        String(UnicodeScalarView(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+    }
 }

@@ -22,12 +22,15 @@ package enum FunctionCommands {
             var views: [FunctionView] = []
             var marker: String?
             repeat {
-                let page = try await client.lambda(.GET, query: marker.map { "Marker=" + $0.percentEncoded } ?? "").accepted()
+                let page = try await client.lambda(.GET, query: marker.map { "Marker=" + $0.percentEncoded } ?? "")
+                    .accepted()
                 views += page.list("Functions").map(FunctionView.init)
                 marker = page["NextMarker"]?.text
             } while marker != nil
             let table = TextTable.text(["NAME", "KIND", "ARN"], views.map { [$0.name, $0.kind, $0.arn] })
-            options.show(["functions": views], views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table)
+            options.show(
+                ["functions": views],
+                views.isEmpty ? "There is no function. 'conclave function create' makes one.\n" : table)
         }
     }
 
@@ -45,15 +48,21 @@ package enum FunctionCommands {
             let client = try await options.connect()
             let path = "/" + name.percentEncoded
             let view = FunctionView(try await client.lambda(.GET, path + "/configuration").accepted())
-            let rotations = force ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
+            let rotations =
+                force
+                ? [] : try await client.rotations().filter { [view.arn, view.arn + ":$LATEST"].contains($0.function) }
             if let rotation = rotations.first(where: { $0.state != "off" && $0.state != "paused" }) {
-                throw ClientFailure("'\(view.name)' rotates '\(rotation.name)': give that secret another function first, or say --force")
+                throw ClientFailure(
+                    "'\(view.name)' rotates '\(rotation.name)': give that secret another function first, or say --force"
+                )
             }
             try await client.lambda(.DELETE, path).accepted()
             let role = RotationRole(function: view.name, client: client)
             if role.matches(arn: view.role) { try await role.remove() }
             for rotation in rotations where rotation.state == "paused" {
-                FileHandles.printToStandardError("The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation.")
+                FileHandles.printToStandardError(
+                    "The paused rotation of '\(rotation.name)' needs this function: create it again to resume, or abandon that rotation."
+                )
             }
             options.show(view, "Deleted \(view.arn).\n")
         }

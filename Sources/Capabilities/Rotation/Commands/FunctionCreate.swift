@@ -9,7 +9,8 @@ internal import NIOHTTP1
 /// `conclave function create`: creates a function, its role, and the permission for Secrets Manager to invoke it.
 struct FunctionCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a function with a role that may rotate the given secrets, and print its ARN.",
+        commandName: "create",
+        abstract: "Create a function with a role that may rotate the given secrets, and print its ARN.",
         discussion: "Example:\n  conclave function create shop-db --kind postgresql-single-user --secret 'shop/*'")
     private static let kinds = BuiltInFunction.allCases.map(\.rawValue).joined(separator: ", ")
 
@@ -41,9 +42,14 @@ struct FunctionCreate: AsyncParsableCommand {
         guard (kind == nil) != (zipFile == nil) else { throw ValidationError("give either --kind or --zip-file") }
         guard kind == nil || builtIn != nil else { throw ValidationError("--kind is one of \(Self.kinds)") }
         guard kind == nil || handler == nil else { throw ValidationError("--handler goes with --zip-file") }
-        guard role == nil ? !secret.isEmpty : (secret + readSecret).isEmpty else { throw ValidationError("give either --secret or --role") }
-        guard builtIn != .url || ["URL=", "SIGNING_SECRET="].allSatisfy({ name in env.contains { $0.hasPrefix(name) } }) else {
-            throw ValidationError("--kind url needs --env URL=..., and --env SIGNING_SECRET=NAME with --read-secret NAME")
+        guard role == nil ? !secret.isEmpty : (secret + readSecret).isEmpty else {
+            throw ValidationError("give either --secret or --role")
+        }
+        guard
+            builtIn != .url || ["URL=", "SIGNING_SECRET="].allSatisfy({ name in env.contains { $0.hasPrefix(name) } })
+        else {
+            throw ValidationError(
+                "--kind url needs --env URL=..., and --env SIGNING_SECRET=NAME with --read-secret NAME")
         }
         guard env.allSatisfy({ $0.contains("=") }) else { throw ValidationError("write --env as NAME=VALUE") }
     }
@@ -55,23 +61,30 @@ struct FunctionCreate: AsyncParsableCommand {
         let existing = try await client.lambda(.GET, path + "/configuration")
         guard existing.status == 404 else {
             try existing.accepted()
-            throw ClientFailure("the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'")
+            throw ClientFailure(
+                "the function '\(name)' exists: choose another name, or change it with 'aws lambda update-function-configuration'"
+            )
         }
         let generatedRole = RotationRole(function: name, client: client)
         do {
-            let role = if let role { role } else { try await generatedRole.create(rotating: secret, reading: readSecret) }
-            let view = FunctionView(try await client.lambda(.POST, body: requestBody(role: role, code: code)).accepted())
+            let role =
+                if let role { role } else { try await generatedRole.create(rotating: secret, reading: readSecret) }
+            let view = FunctionView(
+                try await client.lambda(.POST, body: requestBody(role: role, code: code)).accepted())
             try await addInvokePermission(path, client)
             options.show(view, view.arn + "\n")
         } catch {
             // Ignore cleanup errors, and report the original error.
-            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 { try? await generatedRole.remove() }
+            if role == nil, (try? await client.lambda(.GET, path + "/configuration"))?.status == 404 {
+                try? await generatedRole.remove()
+            }
             throw error
         }
     }
 
     private func addInvokePermission(_ path: String, _ client: CommandClient) async throws {
-        let permission = #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
+        let permission =
+            #"{"StatementId":"rotation","Action":"lambda:InvokeFunction","Principal":"secretsmanager.amazonaws.com"}"#
         let answer = try await client.lambda(.POST, path + "/policy", body: permission)
         if answer.status != 201 { _ = try? await client.lambda(.DELETE, path) }
         try answer.accepted()

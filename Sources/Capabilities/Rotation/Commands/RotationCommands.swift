@@ -76,7 +76,8 @@ struct RotationCommands: AsyncParsableCommand {
 
     struct Check: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "check", abstract: "Check permissions, runner, network and login, without changing a password.",
+            commandName: "check",
+            abstract: "Check permissions, runner, network and login, without changing a password.",
             discussion: """
                 The function runs testSecret on a copy of the current value, or between two tries of a rotation that is failing. The command ends \
                 with status 0 if all is well.
@@ -97,11 +98,14 @@ struct RotationCommands: AsyncParsableCommand {
             let version = try await client.call("TestRotation", members)["VersionId"]?.text
             var start = ContinuousClock.now
             var view = try await target.view(client)
-            func latestTestEvent() -> RotationView.Event? { view.events.last { $0.versionId == version && $0.isTestEvent } }
+            func latestTestEvent() -> RotationView.Event? {
+                view.events.last { $0.versionId == version && $0.isTestEvent }
+            }
             while view.checking != nil || latestTestEvent()?.kind == "testStarted" {
                 if view.state != "waiting" { start = .now }
                 guard .now - start < Self.claimTimeout else {
-                    throw ClientFailure("no runner has fetched the test: start 'conclave function runner' with a key of this account")
+                    throw ClientFailure(
+                        "no runner has fetched the test: start 'conclave function runner' with a key of this account")
                 }
                 try await Task.sleep(for: .milliseconds(200))
                 view = try await target.view(client)

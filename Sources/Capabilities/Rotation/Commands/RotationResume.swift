@@ -12,7 +12,8 @@ extension RotationCommands {
     /// Resumes rotations for all accounts at once, which is why it is an operator command and not an API call.
     struct Resume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "resume", abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
+            commandName: "resume",
+            abstract: "Let a restored cluster rotate secrets, run functions and carry out scheduled deletions again.",
             discussion: """
                 A restored cluster begins with its rotations paused, because they would change the passwords that the original cluster serves. Run \
                 this on the machine of any node, when the restored cluster has taken the place of the original for good. Rotations that are \
@@ -26,7 +27,9 @@ extension RotationCommands {
         func run() async throws {
             let json = try node.sendRequest(RotationRequest.resumeRotations)
             // A node of release 0.9.0 answers without a body.
-            guard let resumed = try? JSONText.value(RotationRequest.Resumed.self, from: json), let end = resumed.deletedAt else {
+            guard let resumed = try? JSONText.value(RotationRequest.Resumed.self, from: json),
+                let end = resumed.deletedAt
+            else {
                 return node.printSuccess("Rotations are resumed.")
             }
             if node.format == .json { return FileHandles.print(JSONText.line(resumed)) }
@@ -60,16 +63,20 @@ enum RotationRequest: AdminRequest {
         let store = node.store
         let member = node.member
         try await member.catchUp()
-        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.handle.now), try !store.deletions(heldBy: hold, limit: 1).isEmpty
+        if try store.level() < .v0_10, let hold = try store.deletionHold(at: member.handle.now),
+            try !store.deletions(heldBy: hold, limit: 1).isEmpty
         {
-            throw OperatorError("what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
+            throw OperatorError(
+                "what is overdue would be deleted at once, because the upgrade is not finished; finish it first")
         }
         let outcome = try await member.change(.function(.resumeAll))
         guard outcome == .done else { return AdminHandler.Answer(error: "rotations cannot be resumed: \(outcome)") }
         try await member.catchUp()
         let hold = try store.deletionHold(at: member.handle.now)
         let overdue = try await runBlocking { try hold.map { try store.deletions(heldBy: $0) } ?? [] }
-        let end = overdue.isEmpty ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
+        let end =
+            overdue.isEmpty
+            ? nil : hold?.endsAt.map { UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" }
         return AdminHandler.Answer(json: Resumed(overdue: overdue, deletedAt: end.map { String($0) }))
     }
 }

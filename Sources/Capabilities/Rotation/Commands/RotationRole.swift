@@ -24,25 +24,35 @@ struct RotationRole {
     func create(rotating: [String], reading: [String]) async throws -> String {
         // An existing role is left over from an interrupted command, and is reused.
         try await client.iam(
-            "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trustPolicy], unless: "EntityAlreadyExists")
-        guard let arn = try await arn() else { throw ClientFailure("another role is called '\(name)': choose another name, or give --role") }
+            "CreateRole", ["RoleName": name, "Path": Self.path, "AssumeRolePolicyDocument": Self.trustPolicy],
+            unless: "EntityAlreadyExists")
+        guard let arn = try await arn() else {
+            throw ClientFailure("another role is called '\(name)': choose another name, or give --role")
+        }
         try await client.iam("UpdateAssumeRolePolicy", ["RoleName": name, "PolicyDocument": Self.trustPolicy])
         let fields = arn.split(separator: ":")
         let prefix = "arn:\(fields[1]):secretsmanager:\(client.region):\(fields[3]):secret:"
-        func resources(_ names: [String]) -> [String] { names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" } }
+        func resources(_ names: [String]) -> [String] {
+            names.map { $0.hasPrefix("arn:") ? $0 : prefix + $0 + "-??????" }
+        }
         let policy = policy([
             ("secretsmanager", ["DescribeSecret", "GetSecretValue"], resources(rotating + reading)),
-            ("secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"], resources(rotating)),
+            (
+                "secretsmanager", ["ListSecretVersionIds", "PutSecretValue", "UpdateSecretVersionStage"],
+                resources(rotating)
+            ),
             ("secretsmanager", ["GetRandomPassword"], ["*"]),
             ("kms", ["Decrypt", "GenerateDataKey"], ["*"]),
         ])
-        try await client.iam("PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy])
+        try await client.iam(
+            "PutRolePolicy", ["RoleName": name, "PolicyName": Self.policyName, "PolicyDocument": policy])
         return arn
     }
 
     func remove() async throws {
         guard try await arn() != nil else { return }
-        try await client.iam("DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], unless: "NoSuchEntity")
+        try await client.iam(
+            "DeleteRolePolicy", ["RoleName": name, "PolicyName": Self.policyName], unless: "NoSuchEntity")
         try await client.iam("DeleteRole", ["RoleName": name])
     }
 
@@ -63,7 +73,9 @@ struct RotationRole {
                     json.array("Action", grant.actions) { $0.string(grant.service + ":" + $1) }
                     json.array("Resource", grant.resources) { $0.string($1) }
                     guard grant.service == "kms" else { return }
-                    json.object("Condition") { $0.member("StringEquals", ["kms:ViaService": "secretsmanager.\(client.region).amazonaws.com"]) }
+                    json.object("Condition") {
+                        $0.member("StringEquals", ["kms:ViaService": "secretsmanager.\(client.region).amazonaws.com"])
+                    }
                 }
             }
         }

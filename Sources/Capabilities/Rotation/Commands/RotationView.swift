@@ -58,13 +58,16 @@ struct RotationView: Encodable {
         failures = json["Failures"]?.integer(in: 0...Int.max) ?? 0
         events = json.list("Events").map { event in
             func text(_ name: String) -> String { event[name]?.text ?? "" }
-            return Event(time: event.time("Date") ?? "", kind: text("Kind"), step: text("Step"), versionId: text("VersionId"), detail: text("Detail"))
+            return Event(
+                time: event.time("Date") ?? "", kind: text("Kind"), step: text("Step"), versionId: text("VersionId"),
+                detail: text("Detail"))
         }
         // A check that runs alongside a rotation neither clears nor replaces the rotation's error.
         let rotations = Set(events.filter { $0.kind.hasPrefix("step") }.map(\.versionId))
         lastError =
             events.reversed().filter { !$0.isTestEvent || !rotations.contains($0.versionId) }
-            .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?.summary
+            .prefix { $0.kind != "succeeded" && $0.kind != "testSucceeded" }.first { $0.kind.hasSuffix("Failed") }?
+            .summary
     }
 
     private var stateDescription: String {
@@ -83,11 +86,15 @@ struct RotationView: Encodable {
 
     var text: String {
         let facts = [
-            ("state", stateDescription), ("function", function), ("schedule", schedule), ("last rotated", lastRotated), ("next try", nextTry),
+            ("state", stateDescription), ("function", function), ("schedule", schedule), ("last rotated", lastRotated),
+            ("next try", nextTry),
             ("version", versionId), ("last error", lastError),
         ]
         let head = TextTable.text(["secret", name], facts.compactMap { label, value in value.map { [label, $0] } })
-        let log = events.isEmpty ? "" : "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.summary] })
+        let log =
+            events.isEmpty
+            ? ""
+            : "\n" + TextTable.text(["TIME", "VERSION", "WHAT"], events.map { [$0.time, $0.versionId, $0.summary] })
         return head + log + pauseNotice
     }
 
@@ -104,7 +111,9 @@ struct RotationView: Encodable {
     static func table(_ views: [RotationView]) -> ColouredText {
         guard !views.isEmpty else { return "No secret is rotated. 'aws secretsmanager rotate-secret' sets that up.\n" }
         let rows = views.map { [$0.name, $0.state, $0.schedule ?? "-", $0.lastRotated ?? "-", $0.nextTry ?? "-"] }
-        let table = TextTable.coloured(["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"], rows) { $1 == 1 ? views[$0].colour : nil }
+        let table = TextTable.coloured(["SECRET", "STATE", "SCHEDULE", "LAST ROTATED", "NEXT TRY"], rows) {
+            $1 == 1 ? views[$0].colour : nil
+        }
         return "\(table)\(views[0].pauseNotice)"
     }
 }

@@ -27,8 +27,12 @@ extension FunctionOperation {
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         let name = input.target.name
-        guard var arn = FunctionARN(name, of: call.account, in: call.services.scope) else { throw .invalidFunctionName(name) }
-        guard arn.key.account == call.account else { throw APIError(.accessDenied, "Functions can only be reached from their own account.") }
+        guard var arn = FunctionARN(name, of: call.account, in: call.services.scope) else {
+            throw .invalidFunctionName(name)
+        }
+        guard arn.key.account == call.account else {
+            throw APIError(.accessDenied, "Functions can only be reached from their own account.")
+        }
         arn.qualifier = input.target.qualifier ?? arn.qualifier
         return .function(arn)
     }
@@ -38,7 +42,8 @@ extension APIError {
     static func invalidFunctionName(_ name: String) -> APIError {
         var problems = Problems()
         problems.violation(
-            "Member must be 1 to 64 characters of \(FunctionARN.namePattern.text), or the ARN of a function of this region", value: .text(name),
+            "Member must be 1 to 64 characters of \(FunctionARN.namePattern.text), or the ARN of a function of this region",
+            value: .text(name),
             at: MemberPath(prefix: "", name: "FunctionName"))
         return problems.error ?? .internalFailure
     }
@@ -51,7 +56,9 @@ extension Call {
 
     /// The ARN of the function that the call targets. Traps if the call's resource is not a function.
     var functionARN: FunctionARN {
-        guard let function = resource.as(FunctionResource.self) else { preconditionFailure("the call touches the function that its input names") }
+        guard let function = resource.as(FunctionResource.self) else {
+            preconditionFailure("the call touches the function that its input names")
+        }
         return function.arn
     }
 
@@ -78,7 +85,8 @@ extension Call {
     ///
     /// - Parameter revision: The request's `RevisionId`.
     func changeFunction(
-        ifAt revision: String? = nil, attemptsLeft: Int = changeAttemptsMax, _ change: @escaping @Sendable (inout LambdaFunction) throws(APIError) -> Void
+        ifAt revision: String? = nil, attemptsLeft: Int = changeAttemptsMax,
+        _ change: @escaping @Sendable (inout LambdaFunction) throws(APIError) -> Void
     ) throws(APIError) -> Reply<LambdaFunction> {
         try function().flatMap { old throws(APIError) in
             try old.check(revision: revision)
@@ -86,8 +94,11 @@ extension Call {
             try change(&new)
             new.revision = .random()
             let command = FunctionCommand.put(name: old.arn.key.name, known: old.revision, new.stored)
-            return try Reply.result { () throws(APIError) in try propose(command) }.flatMap { [new] result throws(APIError) in
-                if case .failure(.functionChanged) = result, attemptsLeft > 1 { return try changeFunction(ifAt: revision, attemptsLeft: attemptsLeft - 1, change) }
+            return try Reply.result { () throws(APIError) in try propose(command) }.flatMap {
+                [new] result throws(APIError) in
+                if case .failure(.functionChanged) = result, attemptsLeft > 1 {
+                    return try changeFunction(ifAt: revision, attemptsLeft: attemptsLeft - 1, change)
+                }
                 try result.get()
                 return .now(new)
             }
@@ -116,6 +127,7 @@ extension LambdaFunction {
         guard let expected, expected != revision.rawValue else { return }
         throw APIError(
             .lambda(.preconditionFailed),
-            "The Revision Id provided does not match the latest Revision Id. Call the GetFunction/GetAlias API to retrieve the latest Revision Id")
+            "The Revision Id provided does not match the latest Revision Id. Call the GetFunction/GetAlias API to retrieve the latest Revision Id"
+        )
     }
 }

@@ -18,7 +18,8 @@ struct EnvironmentKey: Codable, Sendable {
     /// A `CiphertextBlob` of the variables as JSON. Nil if there are none.
     private let ciphertext: Data?
 
-    init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, _ call: Call) throws(APIError) {
+    init(_ arn: String, encrypting variables: [String: String], of function: FunctionARN, _ call: Call) throws(APIError)
+    {
         // Nodes of the previous release would run the function without its variables.
         guard try call.store.runQuery({ try $0.level() }) >= .v0_9 else {
             throw .invalidValue("A function can have a KMSKeyArn once the upgrade to release 0.9.0 is complete.")
@@ -40,27 +41,36 @@ struct EnvironmentKey: Codable, Sendable {
         guard let json = try? JSONEncoder().encode(variables) else { throw .internalFailure }
         let plaintext = json.withUnsafeBytes { SecretBytes(copying: $0) }
         self.arn = arn
-        ciphertext = variables.isEmpty ? nil : Data(material.encrypt(plaintext, context: Self.context(of: function).texts))
+        ciphertext =
+            variables.isEmpty ? nil : Data(material.encrypt(plaintext, context: Self.context(of: function).texts))
     }
 
     /// - Parameter isGranted: Whether the caller is the function itself, which only an explicit Deny stops.
-    func variables(of function: FunctionARN, isGranted: Bool = false, _ call: Call) throws(APIError) -> [String: String] {
+    func variables(of function: FunctionARN, isGranted: Bool = false, _ call: Call) throws(APIError) -> [String: String]
+    {
         guard let ciphertext else { return [:] }
         let blob = [UInt8](ciphertext)
         do throws(APIError) {
-            guard let generation = KeyMaterial.reference(in: blob).flatMap({ KeyGeneration(reference: $0) }) else { throw .invalidCiphertext }
+            guard let generation = KeyMaterial.reference(in: blob).flatMap({ KeyGeneration(reference: $0) }) else {
+                throw .invalidCiphertext
+            }
             let name = KeyName.key(generation.key)
             let material = try Self.auditingKeyUse(.decrypt, of: name, for: function, call) { () throws(APIError) in
-                guard let key = try call.services.keys.key(name) else { throw APIError(key: name.notFound(in: call.services.scope)) }
+                guard let key = try call.services.keys.key(name) else {
+                    throw APIError(key: name.notFound(in: call.services.scope))
+                }
                 try Self.require(.decrypt, on: key, isGranted: isGranted, for: function, call)
                 return try key.material(generation)
             }
             guard let plaintext = try? material.decrypt(blob, context: Self.context(of: function).texts),
-                let variables = try? JSONDecoder().decode([String: String].self, from: plaintext.withUnsafeBytes { Data($0) })
+                let variables = try? JSONDecoder().decode(
+                    [String: String].self, from: plaintext.withUnsafeBytes { Data($0) })
             else { throw .invalidCiphertext }
             return variables
         } catch {
-            throw APIError(error.code, "Lambda was unable to decrypt the environment variables: \(error.message ?? error.code.wire.type)")
+            throw APIError(
+                error.code,
+                "Lambda was unable to decrypt the environment variables: \(error.message ?? error.code.wire.type)")
         }
     }
 
@@ -71,7 +81,8 @@ struct EnvironmentKey: Codable, Sendable {
     /// Adds the use of a key, or its refusal, to the call's audit record. Refusals are recorded here because the call
     /// may succeed without the variables.
     private static func auditingKeyUse(
-        _ action: Action, of key: KeyName, for function: FunctionARN, _ call: Call, _ use: () throws(APIError) -> KeyMaterial
+        _ action: Action, of key: KeyName, for function: FunctionARN, _ call: Call,
+        _ use: () throws(APIError) -> KeyMaterial
     ) throws(APIError) -> KeyMaterial {
         // Add the function first, because a record's first resource is the subject of the call.
         call.state.audit?.add { $0.add(.resource, function.description) }
@@ -81,19 +92,27 @@ struct EnvironmentKey: Codable, Sendable {
             call.state.audit?.add { $0.add(.key, material.reference) }
             return material
         } catch {
-            call.state.audit?.add { $0.add(.detail, "keyRefused=\(action.name) on \(key.arn(in: call.services.scope))") }
+            call.state.audit?.add {
+                $0.add(.detail, "keyRefused=\(action.name) on \(key.arn(in: call.services.scope))")
+            }
             throw error
         }
     }
 
     private static func require(
-        _ action: Action, on key: LoadedKey, alias: String? = nil, isGranted: Bool = false, for function: FunctionARN, _ call: Call
+        _ action: Action, on key: LoadedKey, alias: String? = nil, isGranted: Bool = false, for function: FunctionARN,
+        _ call: Call
     ) throws(APIError) {
         var check = try call.keyCheck(key, KeyUse(context: context(of: function), alias: alias))
-        check.conditionOverrides = [.other("kms:viaservice"): .text("lambda.\(call.services.scope.region).amazonaws.com"), .known(.viaAWSService): .flag(true)]
+        check.conditionOverrides = [
+            .other("kms:viaservice"): .text("lambda.\(call.services.scope.region).amazonaws.com"),
+            .known(.viaAWSService): .flag(true),
+        ]
         let decision = try check.decide(action).decision
         if isGranted, case .implicitlyDenied = decision { return }
-        if let refusal = decision.refusal(of: action, to: call.principal.arn, on: key.arn) { throw APIError(.accessDenied, refusal) }
+        if let refusal = decision.refusal(of: action, to: call.principal.arn, on: key.arn) {
+            throw APIError(.accessDenied, refusal)
+        }
     }
 }
 

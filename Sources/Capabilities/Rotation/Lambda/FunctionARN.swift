@@ -24,9 +24,14 @@ package struct FunctionARN: CustomStringConvertible, Sendable {
     package init?(_ text: String, of account: AccountID? = nil, in scope: ARNScope) {
         let head = ["arn", scope.partition, "lambda", scope.region]
         var fields = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        if let account, fields.count <= 4 { fields = head + (fields.count <= 2 ? ["\(account)", "function"] : []) + fields }
-        guard (7...8).contains(fields.count), fields.starts(with: head), let owner = AccountID(fields[4]), fields[5] == "function",
-            fields[6...].allSatisfy({ (1...128).contains($0.utf8.count) && $0.utf8.allSatisfy(Self.characters.contains) })
+        if let account, fields.count <= 4 {
+            fields = head + (fields.count <= 2 ? ["\(account)", "function"] : []) + fields
+        }
+        guard (7...8).contains(fields.count), fields.starts(with: head), let owner = AccountID(fields[4]),
+            fields[5] == "function",
+            fields[6...].allSatisfy({
+                (1...128).contains($0.utf8.count) && $0.utf8.allSatisfy(Self.characters.contains)
+            })
         else { return nil }
         self.init(FunctionKey(account: owner, name: fields[6]), in: scope)
         qualifier = fields.dropFirst(7).first

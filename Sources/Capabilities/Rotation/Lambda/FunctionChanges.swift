@@ -6,7 +6,9 @@ private let publishUnsupported = APIError.invalidValue("Functions have one versi
 
 /// Supplies the condition key `iam:PassedToService`, with which policies restrict the services that a role may be
 /// passed to.
-private func passedToServiceCondition(_ key: ConditionKey) -> ContextValue? { key == .other("iam:passedtoservice") ? .text(FunctionRole.service) : nil }
+private func passedToServiceCondition(_ key: ConditionKey) -> ContextValue? {
+    key == .other("iam:passedtoservice") ? .text(FunctionRole.service) : nil
+}
 
 /// CreateFunction (lambda-api.md 2.3).
 enum CreateFunction: FunctionOperation {
@@ -38,18 +40,25 @@ enum CreateFunction: FunctionOperation {
         input.settings.rights + (input.tags.isEmpty ? [] : [RequiredPermission("lambda:TagResource")])
     }
 
-    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { passedToServiceCondition(key) ?? input.tags.condition(key) }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        passedToServiceCondition(key) ?? input.tags.condition(key)
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
         let arn = call.functionARN
-        guard arn.qualifier == nil, StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: arn.key.name) else {
+        guard arn.qualifier == nil, StringShape(1...64, pattern: FunctionARN.namePattern).isSatisfied(by: arn.key.name)
+        else {
             throw .invalidFunctionName(input.target.name)
         }
         guard !input.publishes else { throw publishUnsupported }
-        return try input.code.checked(call).flatMap { code throws(APIError) in try create(input, code, call) }.map { $0.shown(to: call) }
+        return try input.code.checked(call).flatMap { code throws(APIError) in try create(input, code, call) }.map {
+            $0.shown(to: call)
+        }
     }
 
-    private static func create(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
+    private static func create(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<
+        LambdaFunction
+    > {
         let arn = call.functionARN
         return try call.read { try $0.function(arn) }.flatMap { existing throws(APIError) in
             guard existing == nil else { throw APIError(.lambda(.conflict), "Function already exist: \(arn.key.name)") }
@@ -60,7 +69,9 @@ enum CreateFunction: FunctionOperation {
             return try FunctionCode.upload(code, call) { [function] attachCode throws(APIError) in
                 var function = function
                 attachCode(&function)
-                return try call.propose(.put(name: arn.key.name, known: nil, function.stored)).map { [function] _ in function }
+                return try call.propose(.put(name: arn.key.name, known: nil, function.stored)).map { [function] _ in
+                    function
+                }
             }
         }
     }
@@ -94,10 +105,14 @@ enum UpdateFunctionCode: FunctionOperation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
         guard !input.publishes else { throw publishUnsupported }
         guard input.code.zip != nil else { throw .noCode }
-        return try input.code.checked(call).flatMap { code throws(APIError) in try update(input, code, call) }.map { $0.shown(to: call) }
+        return try input.code.checked(call).flatMap { code throws(APIError) in try update(input, code, call) }.map {
+            $0.shown(to: call)
+        }
     }
 
-    private static func update(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<LambdaFunction> {
+    private static func update(_ input: Input, _ code: FunctionCode.Checked, _ call: Call) throws(APIError) -> Reply<
+        LambdaFunction
+    > {
         try call.function().flatMap { function throws(APIError) in
             try function.check(revision: input.revision)
             if input.isDryRun { return .now(function) }

@@ -29,14 +29,18 @@ struct FunctionCode: InputStructure {
         /// SHA-256, in base64.
         fileprivate let hash: String
 
-        fileprivate init(_ zip: ZipFile) { 
-        self.zip = zip
-        hash = PageTokens.base64(zip.withUnsafeBytes { SHA256.hash($0.bytes) }.bytes) }
+        fileprivate init(_ zip: ZipFile) {
+            self.zip = zip
+            hash = PageTokens.base64(zip.withUnsafeBytes { SHA256.hash($0.bytes) }.bytes)
+        }
     }
 
     /// Decodes, checks and hashes the zip file, off the event loop.
     func checked(_ call: Call) throws(APIError) -> Reply<Checked> {
-        guard !hasKey else { throw .invalidValue("This server encrypts code under the cluster's keys, not a KMS key. Leave SourceKMSKeyArn out.") }
+        guard !hasKey else {
+            throw .invalidValue(
+                "This server encrypts code under the cluster's keys, not a KMS key. Leave SourceKMSKeyArn out.")
+        }
         guard let zip else { return .now(Checked(.parsed(SecretBytes(count: 0) { _ in }))) }
         let uploaded = zip.count == 0 ? call.uploadedMember as? UploadedZip : nil
         return try call.offload {
@@ -47,7 +51,9 @@ struct FunctionCode: InputStructure {
     }
 
     private static func check(_ zip: ZipFile) throws(APIError) {
-        guard zip.count < Self.byteCountMax else { throw APIError(.tooLarge, "Zipped size must be smaller than \(Self.byteCountMax) bytes") }
+        guard zip.count < Self.byteCountMax else {
+            throw APIError(.tooLarge, "Zipped size must be smaller than \(Self.byteCountMax) bytes")
+        }
         guard let count = zip.withUnsafeBytes(Self.entryCount) else {
             throw .invalidValue("Could not unzip uploaded file. Please check your file, then try to upload again.")
         }
@@ -67,17 +73,22 @@ struct FunctionCode: InputStructure {
     /// - Parameter store: Receives a closure that attaches the code to a function, and must store that function. If it
     ///   fails, the uploaded code is dropped.
     static func upload(
-        _ code: Checked, _ call: Call, then store: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
+        _ code: Checked, _ call: Call,
+        then store: @escaping @Sendable (@escaping AttachCode) throws(APIError) -> Reply<LambdaFunction>
     ) throws(APIError) -> Reply<LambdaFunction> {
         let key = call.functionARN.key
         let zip = code.zip
         let hash = code.hash
         let partByteCount = StateLimits.functionPayloadBytesMax
         return try call.readOffloaded {
-            try $0.hasRoom(for: key, codeByteCount: zip.count, functionsMax: Self.functionsMax, codeByteCountMax: Self.accountByteCountMax)
+            try $0.hasRoom(
+                for: key, codeByteCount: zip.count, functionsMax: Self.functionsMax,
+                codeByteCountMax: Self.accountByteCountMax)
         }.flatMap { hasRoom throws(APIError) in
             guard hasRoom else {
-                throw APIError(.lambda(.codeStorageExceeded), "An account may have 1000 functions with 1 GiB of code. Delete some.")
+                throw APIError(
+                    .lambda(.codeStorageExceeded), "An account may have 1000 functions with 1 GiB of code. Delete some."
+                )
             }
             let id = CodeID(partCount: UInt16((zip.count + partByteCount - 1) / partByteCount), at: call.now)
             let attachCode: AttachCode = { function in
@@ -95,17 +106,22 @@ struct FunctionCode: InputStructure {
         }
     }
 
-    private static func put(_ zip: ZipFile, as id: CodeID, from first: UInt16, _ call: Call) throws(APIError) -> Reply<Void> {
+    private static func put(_ zip: ZipFile, as id: CodeID, from first: UInt16, _ call: Call) throws(APIError) -> Reply<
+        Void
+    > {
         let parts = (first..<id.partCount).prefix(partsPerBatch)
         guard !parts.isEmpty else { return .now(()) }
         let commands = parts.map { part in
             let bytes = zip.withUnsafeBytes { zip in
-                let slice = zip.dropFirst(Int(part) * StateLimits.functionPayloadBytesMax).prefix(StateLimits.functionPayloadBytesMax)
+                let slice = zip.dropFirst(Int(part) * StateLimits.functionPayloadBytesMax).prefix(
+                    StateLimits.functionPayloadBytesMax)
                 return [UInt8](UnsafeRawBufferPointer(rebasing: slice))
             }
             return FunctionCommand.putCode(id, part: part, bytes)
         }
-        return try call.propose(commands).flatMap { _ throws(APIError) in try put(zip, as: id, from: parts.upperBound, call) }
+        return try call.propose(commands).flatMap { _ throws(APIError) in
+            try put(zip, as: id, from: parts.upperBound, call)
+        }
     }
 }
 

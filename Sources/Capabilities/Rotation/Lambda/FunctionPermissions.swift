@@ -6,7 +6,8 @@ internal import State
 
 /// A statement of a function's policy (lambda-api.md 2.6).
 struct FunctionPermission: Codable, InputStructure {
-    static let id = StringShape(1...100, pattern: ShapePattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
+    static let id = StringShape(
+        1...100, pattern: ShapePattern("([a-zA-Z0-9-_.]+)", of: CharacterSet128(CharacterSet128.alphanumerics + "-_.")))
 
     var id: String
     let action: String
@@ -53,7 +54,9 @@ extension LambdaFunction {
         JSONWriter.text { json in
             json.member("Version", "2012-10-17")
             json.member("Id", "default")
-            json.array("Statement", content.permissions) { json, permission in json.object { permission.write(on: arn, to: &$0) } }
+            json.array("Statement", content.permissions) { json, permission in
+                json.object { permission.write(on: arn, to: &$0) }
+            }
         }
     }
 
@@ -87,7 +90,8 @@ extension LambdaFunction {
     /// Whether Secrets Manager may invoke this function to rotate `secret`.
     func canRotate(_ secret: SecretARN) -> Bool {
         guard secret.account == arn.key.account, let policy else { return false }
-        return policy.allowsService("secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
+        return policy.allowsService(
+            "secretsmanager.amazonaws.com", Invoke.right, on: arn.description, for: secret.description)
     }
 }
 
@@ -105,7 +109,9 @@ enum AddPermission: FunctionOperation {
         let unsupportedMember: String?
 
         init(reading members: inout Members) {
-            unsupportedMember = ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"].first { members.isPresent($0) }
+            unsupportedMember = ["EventSourceToken", "FunctionUrlAuthType", "InvokedViaFunctionUrl"].first {
+                members.isPresent($0)
+            }
             target = FunctionTarget(reading: &members)
             permission = FunctionPermission(reading: &members)
             revision = members.optional("RevisionId", StringShape())
@@ -117,32 +123,49 @@ enum AddPermission: FunctionOperation {
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        if let name = input.unsupportedMember { throw .invalidValue("\(name) is not supported: there are no function URLs or Alexa events. Leave it out.") }
+        if let name = input.unsupportedMember {
+            throw .invalidValue("\(name) is not supported: there are no function URLs or Alexa events. Leave it out.")
+        }
         var given = input.permission
-        if let account = AccountID(given.principal) { given.principal = "arn:\(call.services.scope.partition):iam::\(account):root" }
+        if let account = AccountID(given.principal) {
+            given.principal = "arn:\(call.services.scope.partition):iam::\(account):root"
+        }
         let permission = given
-        guard permission.action == "*" || permission.action.hasPrefix("lambda:") else { throw .invalidValue("The Action must begin with 'lambda:'.") }
-        guard !permission.action.contains(where: { $0 == " " || $0 == "," }) else { throw .invalidValue("A permission has one Action.") }
+        guard permission.action == "*" || permission.action.hasPrefix("lambda:") else {
+            throw .invalidValue("The Action must begin with 'lambda:'.")
+        }
+        guard !permission.action.contains(where: { $0 == " " || $0 == "," }) else {
+            throw .invalidValue("A permission has one Action.")
+        }
         let directory = call.services.identities
-        return try call.changeFunction(ifAt: input.revision) { function throws(APIError) in try add(permission, to: &function, directory) }
-            .map { function in PlainOutput { $0.member("Statement", JSONWriter.text { permission.write(on: function.arn, to: &$0) }) } }
+        return try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
+            try add(permission, to: &function, directory)
+        }
+        .map { function in
+            PlainOutput { $0.member("Statement", JSONWriter.text { permission.write(on: function.arn, to: &$0) }) }
+        }
     }
 
-    private static let invalidPrincipal = APIError.invalidValue("The provided principal was invalid. Please check the principal and try again.")
+    private static let invalidPrincipal = APIError.invalidValue(
+        "The provided principal was invalid. Please check the principal and try again.")
 
     /// - Returns: Nil if the principal is not a user or role.
     private static func uniqueID(of principal: String, _ directory: IdentityDirectory) throws(APIError) -> String? {
-        guard principal.split(separator: ":").last.map({ $0.hasPrefix("user/") || $0.hasPrefix("role/") }) == true else { return nil }
+        guard principal.split(separator: ":").last.map({ $0.hasPrefix("user/") || $0.hasPrefix("role/") }) == true
+        else { return nil }
         do throws(APIError) { return try directory.id(ofPrincipal: principal) } catch {
             throw error.code == .malformedPolicyDocument ? invalidPrincipal : error
         }
     }
 
-    private static func add(_ permission: FunctionPermission, to function: inout LambdaFunction, _ directory: IdentityDirectory) throws(APIError) {
+    private static func add(
+        _ permission: FunctionPermission, to function: inout LambdaFunction, _ directory: IdentityDirectory
+    ) throws(APIError) {
         guard !function.content.permissions.contains(where: { $0.id == permission.id }) else {
             throw APIError(
                 .lambda(.conflict),
-                "The statement id (\(permission.id)) provided already exists. Please provide a new statement id, or remove the existing statement.")
+                "The statement id (\(permission.id)) provided already exists. Please provide a new statement id, or remove the existing statement."
+            )
         }
         var stored = permission
         stored.principalID = try uniqueID(of: permission.principal, directory)
@@ -150,17 +173,22 @@ enum AddPermission: FunctionOperation {
         let text = function.policyText
         guard text.utf8.count <= policyByteCountMax else {
             throw APIError(
-                .lambda(.policyLengthExceeded), "The final policy size (\(text.utf8.count)) is bigger than the limit (\(policyByteCountMax)).")
+                .lambda(.policyLengthExceeded),
+                "The final policy size (\(text.utf8.count)) is bigger than the limit (\(policyByteCountMax)).")
         }
         let countMax = PolicyError.Limit.statements.rawValue
         guard function.content.permissions.count <= countMax else {
-            throw APIError(.lambda(.policyLengthExceeded), "The policy would have more than \(countMax) statements. Remove a permission first.")
+            throw APIError(
+                .lambda(.policyLengthExceeded),
+                "The policy would have more than \(countMax) statements. Remove a permission first.")
         }
         // Validate the new statement on its own, since new statements are parsed more strictly than stored ones.
         var alone = function
         alone.content.permissions = [permission]
         alone.content.permissions[0].id = "0"
-        guard (try? Policy(alone.policyText, for: .resource)) != nil, function.policy != nil else { throw invalidPrincipal }
+        guard (try? Policy(alone.policyText, for: .resource)) != nil, function.policy != nil else {
+            throw invalidPrincipal
+        }
     }
 }
 
@@ -183,7 +211,9 @@ enum RemovePermission: FunctionOperation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.changeFunction(ifAt: input.revision) { function throws(APIError) in
             let permissions = function.content.permissions
-            guard !permissions.isEmpty else { throw APIError(.lambda(.notFound), "No policy is associated with the given resource.") }
+            guard !permissions.isEmpty else {
+                throw APIError(.lambda(.notFound), "No policy is associated with the given resource.")
+            }
             guard let index = permissions.firstIndex(where: { $0.id == input.id }) else {
                 throw APIError(.lambda(.notFound), "Statement \(input.id) is not found in resource policy.")
             }
@@ -199,7 +229,9 @@ enum GetFunctionPolicy: FunctionOperation {
 
     static func run(_ input: FunctionTarget, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
         try call.function().map { function throws(APIError) in
-            guard !function.content.permissions.isEmpty else { throw APIError(.lambda(.notFound), "The resource you requested does not exist.") }
+            guard !function.content.permissions.isEmpty else {
+                throw APIError(.lambda(.notFound), "The resource you requested does not exist.")
+            }
             let policy = try function.shownPolicy(call.services.identities)
             return PlainOutput { json in
                 json.member("Policy", policy)

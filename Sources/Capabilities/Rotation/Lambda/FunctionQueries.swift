@@ -72,20 +72,27 @@ enum ListFunctions: RESTOperation {
         let marker: String
         let maxItems: String?
 
-        init(reading members: inout Members) { 
-        marker = members.query("Marker").first ?? ""
-        maxItems = members.query("MaxItems").first }
+        init(reading members: inout Members) {
+            marker = members.query("Marker").first ?? ""
+            maxItems = members.query("MaxItems").first
+        }
     }
 
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        guard let requested = Int(input.maxItems ?? "\(pageMax)"), requested > 0 else { throw .invalidValue("MaxItems must be a number from 1 on.") }
-        guard input.marker.utf8.count <= 64 else { throw .invalidValue("The Marker is not one that ListFunctions gave.") }
+        guard let requested = Int(input.maxItems ?? "\(pageMax)"), requested > 0 else {
+            throw .invalidValue("MaxItems must be a number from 1 on.")
+        }
+        guard input.marker.utf8.count <= 64 else {
+            throw .invalidValue("The Marker is not one that ListFunctions gave.")
+        }
         let count = min(requested, pageMax)
         return try call.readOffloaded { store in
             let found = try store.functions(of: call.account, after: input.marker, limit: count + 1)
-            let page = try found.prefix(count).map { try LambdaFunction($0, of: call.account, in: store.scope).shown(to: call) }
+            let page = try found.prefix(count).map {
+                try LambdaFunction($0, of: call.account, in: store.scope).shown(to: call)
+            }
             return PlainOutput { json in
                 json.member("Functions", objects: page)
                 if found.count > count, let last = page.last { json.member("NextMarker", last.content.name) }

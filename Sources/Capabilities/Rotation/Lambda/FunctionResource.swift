@@ -18,7 +18,9 @@ final class FunctionResource: CapabilityResource {
         return .now(call)
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
+    {
         let function = try call.store.runQuery { try $0.function(arn) }
         return ResourceDescription(
             name: ResourceName(arn: arn.description), displayName: arn.description, policy: function?.policy,
@@ -29,7 +31,9 @@ final class FunctionResource: CapabilityResource {
 
     func isOutdated(by error: APIError) -> Bool { false }
 
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) { fields.add(.resource, arn.description) }
+    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+        fields.add(.resource, arn.description)
+    }
 }
 
 extension Resource {

@@ -13,7 +13,9 @@ internal import State
 struct FunctionRole {
     static let service = "lambda.amazonaws.com"
     /// The only actions that a rotation step may perform on other secrets, provided that the role allows them.
-    private static let readActions = ["secretsmanager:Get*", "secretsmanager:BatchGet*", "secretsmanager:Describe*", "secretsmanager:List*"]
+    private static let readActions = [
+        "secretsmanager:Get*", "secretsmanager:BatchGet*", "secretsmanager:Describe*", "secretsmanager:List*",
+    ]
 
     private let source: Session.Source
     private let function: FunctionKey
@@ -31,18 +33,24 @@ struct FunctionRole {
     /// Issues credentials that stop working when the runner's claim ends or the runner's own key does.
     ///
     /// - Parameter secret: For a rotation step, the only secret that the credentials may change.
-    func session(for claim: Session.RunnerClaim?, until end: Timestamp, rotating secret: SecretARN?, _ call: Call) throws(APIError) -> NewSession {
-        var session = Session(source, name: function.name, issuedAt: call.second, expiresAt: end.millisecondsSince1970 / 1_000)
+    func session(for claim: Session.RunnerClaim?, until end: Timestamp, rotating secret: SecretARN?, _ call: Call)
+        throws(APIError) -> NewSession
+    {
+        var session = Session(
+            source, name: function.name, issuedAt: call.second, expiresAt: end.millisecondsSince1970 / 1_000)
         session.policy = secret.map(Self.policy)
         session.runnerClaim = claim
         return try NewSession(session, in: function.account.description, call)
     }
 
     /// - Throws: The error that the function would get if it called one of these operations now.
-    func require(_ operations: [String], on secret: SecretAddress, stage: StagingLabel? = nil, _ call: Call) throws(APIError) {
+    func require(_ operations: [String], on secret: SecretAddress, stage: StagingLabel? = nil, _ call: Call)
+        throws(APIError)
+    {
         let functionCall = try impersonating(call)
         let directory = call.services.identities
-        guard let found = try? call.services.state.store.protection(of: secret), let account = try directory.current(function.account),
+        guard let found = try? call.services.state.store.protection(of: secret),
+            let account = try directory.current(function.account),
             let rights = CallerRights(functionCall.principal, in: account)
         else { throw .secretNotFound }
         let resource = Resource.secret(.local(secret), id: found.arn.description, facts: directory.facts(of: found))
@@ -88,8 +96,14 @@ struct FunctionRole {
         var values: [SecretBytes] = []
         for label in StagingLabel.builtIn {
             // A step writes the pending value itself, but knows the previous value only if it is allowed to read it.
-            if label == .previous, (try? require(["GetSecretValue"], on: secret, stage: label, call)) == nil { continue }
-            guard case .success(let stored) = try call.store.runQuery({ try $0.value(at: secret, VersionSelector(label: label)) }) else { continue }
+            if label == .previous, (try? require(["GetSecretValue"], on: secret, stage: label, call)) == nil {
+                continue
+            }
+            guard
+                case .success(let stored) = try call.store.runQuery({
+                    try $0.value(at: secret, VersionSelector(label: label))
+                })
+            else { continue }
             let material = try functionCall.material(of: stored.version)
             values.append(try call.store.runQuery { try $0.valueCipher.plaintext(of: stored, under: material) })
         }
@@ -100,9 +114,12 @@ struct FunctionRole {
     /// see it.
     static func explaining(_ refusal: String, of action: Action, to principal: Principal) -> String {
         let ending = "with an explicit deny in a session policy"
-        guard refusal.hasSuffix(ending), principal.session?.policy?.hasPrefix(policyStart) == true else { return refusal }
+        guard refusal.hasSuffix(ending), principal.session?.policy?.hasPrefix(policyStart) == true else {
+            return refusal
+        }
         let rule =
-            action.name.hasPrefix("kms:") ? "use KMS keys only through Secrets Manager" : "read secrets, and change only the one that it rotates"
+            action.name.hasPrefix("kms:")
+            ? "use KMS keys only through Secrets Manager" : "read secrets, and change only the one that it rotates"
         return refusal.dropLast(ending.count) + "because a rotation function may \(rule), whatever its role allows"
     }
 

@@ -8,9 +8,12 @@ internal import State
 struct FunctionSettings: InputStructure {
     private static let environmentByteCountMax = 4_096
     private static let reservedVariables: Set<String> = [
-        "AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_EXECUTION_ENV",
-        "AWS_LAMBDA_RUNTIME_API", "AWS_LAMBDA_FUNCTION_NAME", "AWS_LAMBDA_FUNCTION_VERSION", "AWS_LAMBDA_FUNCTION_MEMORY_SIZE",
-        "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_LAMBDA_INITIALIZATION_TYPE", "AWS_LAMBDA_MAX_CONCURRENCY",
+        "AWS_ACCESS_KEY", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_REGION",
+        "AWS_DEFAULT_REGION", "AWS_EXECUTION_ENV",
+        "AWS_LAMBDA_RUNTIME_API", "AWS_LAMBDA_FUNCTION_NAME", "AWS_LAMBDA_FUNCTION_VERSION",
+        "AWS_LAMBDA_FUNCTION_MEMORY_SIZE",
+        "AWS_LAMBDA_LOG_GROUP_NAME", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_LAMBDA_INITIALIZATION_TYPE",
+        "AWS_LAMBDA_MAX_CONCURRENCY",
         "LAMBDA_TASK_ROOT", "LAMBDA_RUNTIME_DIR",
     ]
     private static let runtimes = (9...14).map { "python3.\($0)" } + ["provided", "provided.al2", "provided.al2023"]
@@ -63,9 +66,13 @@ struct FunctionSettings: InputStructure {
     var rights: [RequiredPermission] { [RequiredPermission("iam:PassRole", on: role)].compactMap { $0 } }
 
     func apply(to function: inout LambdaFunction, hasCode: Bool, _ call: Call) throws(APIError) {
-        guard !hasLayers else { throw .invalidValue("This server has no layers. Put their files into the function's zip file.") }
+        guard !hasLayers else {
+            throw .invalidValue("This server has no layers. Put their files into the function's zip file.")
+        }
         // Ignoring the setting would let the caller believe that only signed code runs.
-        guard !hasCodeSigning else { throw .invalidValue("This server checks no signatures of code. Leave CodeSigningConfigArn out.") }
+        guard !hasCodeSigning else {
+            throw .invalidValue("This server checks no signatures of code. Leave CodeSigningConfigArn out.")
+        }
         try inert.checkSize()
         var content = function.content
         content.role = role ?? content.role
@@ -75,7 +82,9 @@ struct FunctionSettings: InputStructure {
         content.timeoutSeconds = timeout ?? content.timeoutSeconds
         content.memoryMegabytes = memory ?? content.memoryMegabytes
         // A node of the previous release would erase these settings the next time it changed the function.
-        if try call.store.runQuery({ try $0.level() }) >= .v0_9 { content.inertSettings = inert.merged(with: content.inertSettings) }
+        if try call.store.runQuery({ try $0.level() }) >= .v0_9 {
+            content.inertSettings = inert.merged(with: content.inertSettings)
+        }
         content.changedAt = call.millisecond
         if isImage, content.runtime.isEmpty { throw .noCode }
         try Self.checkKind(of: content, hasCode: hasCode)
@@ -87,7 +96,8 @@ struct FunctionSettings: InputStructure {
 
     private static func checkKind(of content: LambdaFunction.Content, hasCode: Bool) throws(APIError) {
         guard !content.runtime.isEmpty, !content.handler.isEmpty else {
-            throw .invalidValue("Runtime and Handler are mandatory parameters for functions created with deployment packages.")
+            throw .invalidValue(
+                "Runtime and Handler are mandatory parameters for functions created with deployment packages.")
         }
         guard runtimes.contains(content.runtime) else {
             throw .invalidValue(
@@ -99,11 +109,14 @@ struct FunctionSettings: InputStructure {
             return
         }
         let handlers = BuiltInFunction.allCases.map(\.handler)
-        guard handlers.contains(content.handler) else { throw .invalidValue("The built-in handlers are \(handlers.joined(separator: ", ")).") }
+        guard handlers.contains(content.handler) else {
+            throw .invalidValue("The built-in handlers are \(handlers.joined(separator: ", ")).")
+        }
     }
 
     private static func check(_ environment: [String: String]) throws(APIError) {
-        let start = "Lambda was unable to configure your environment variables because the environment variables you have provided"
+        let start =
+            "Lambda was unable to configure your environment variables because the environment variables you have provided"
         let reservedKeys = reservedVariables.intersection(environment.keys).sorted()
         guard reservedKeys.isEmpty else {
             throw .invalidValue(
@@ -113,7 +126,9 @@ struct FunctionSettings: InputStructure {
         guard environment.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= environmentByteCountMax else {
             throw .invalidValue("\(start) exceeded the 4KB limit.")
         }
-        guard !environment.values.contains(where: { $0.utf8.contains(0) }) else { throw .invalidValue("\(start) contain a NUL character.") }
+        guard !environment.values.contains(where: { $0.utf8.contains(0) }) else {
+            throw .invalidValue("\(start) contain a NUL character.")
+        }
     }
 }
 

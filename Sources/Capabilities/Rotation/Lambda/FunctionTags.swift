@@ -10,7 +10,9 @@ enum ListFunctionTags: FunctionQuery {
     static let name = "ListTags"
     static let route = RESTRoute("GET", path)
 
-    static func write(_ function: LambdaFunction, to json: inout JSONWriter) { json.member("Tags", function.content.tags) }
+    static func write(_ function: LambdaFunction, to json: inout JSONWriter) {
+        json.member("Tags", function.content.tags)
+    }
 }
 
 enum TagFunction: FunctionOperation {
@@ -22,9 +24,10 @@ enum TagFunction: FunctionOperation {
         let target: FunctionTarget
         let tags: [String: String]
 
-        init(reading members: inout Members) { 
-        target = FunctionTarget(reading: &members)
-        tags = members.required("Tags", TagFunction.tags) }
+        init(reading members: inout Members) {
+            target = FunctionTarget(reading: &members)
+            tags = members.required("Tags", TagFunction.tags)
+        }
     }
 
     static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.tags.condition(key) }
@@ -42,22 +45,29 @@ enum UntagFunction: FunctionOperation {
         let target: FunctionTarget
         let keys: [String]
 
-        init(reading members: inout Members) { 
-        target = FunctionTarget(reading: &members)
-        keys = members.query("tagKeys") }
+        init(reading members: inout Members) {
+            target = FunctionTarget(reading: &members)
+            keys = members.query("tagKeys")
+        }
     }
 
-    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { key == .known(.tagKeys) ? .texts(input.keys) : nil }
+    static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        key == .known(.tagKeys) ? .texts(input.keys) : nil
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
-        try call.changeFunction { function in for key in input.keys { function.content.tags[key] = nil } }.map { _ in NoOutput() }
+        try call.changeFunction { function in for key in input.keys { function.content.tags[key] = nil } }.map { _ in
+            NoOutput()
+        }
     }
 }
 
 extension LambdaFunction {
     mutating func add(_ tags: [String: String]) throws(APIError) {
         content.tags.merge(tags) { $1 }
-        guard content.tags.count <= StateLimits.tagsPerSecretMax else { throw .invalidValue("Number of tags exceeds resource tag limit.") }
+        guard content.tags.count <= StateLimits.tagsPerSecretMax else {
+            throw .invalidValue("Number of tags exceeds resource tag limit.")
+        }
         // Policies match tag keys case-insensitively, and could not tell such keys apart.
         guard Set(content.tags.keys.map { $0.lowercased() }).count == content.tags.count else {
             throw .invalidValue("Two tag keys differ only in the case of their letters.")

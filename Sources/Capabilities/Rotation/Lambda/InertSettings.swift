@@ -21,7 +21,8 @@ struct InertSettings: Codable, InputStructure {
 
         init(reading members: inout Members) {
             subnets = members.optional("SubnetIds", StringListShape(count: 0...16, element: InertSettings.id)) ?? []
-            securityGroups = members.optional("SecurityGroupIds", StringListShape(count: 0...5, element: InertSettings.id)) ?? []
+            securityGroups =
+                members.optional("SecurityGroupIds", StringListShape(count: 0...5, element: InertSettings.id)) ?? []
             allowsIPv6 = members.flag("Ipv6AllowedForDualStack")
         }
     }
@@ -49,7 +50,8 @@ struct InertSettings: Codable, InputStructure {
 
         init(reading members: inout Members) {
             format = members.optional("LogFormat", StringShape(oneOf: ["JSON", "Text"]))
-            applicationLevel = members.optional("ApplicationLogLevel", StringShape(oneOf: ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"]))
+            applicationLevel = members.optional(
+                "ApplicationLogLevel", StringShape(oneOf: ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"]))
             systemLevel = members.optional("SystemLogLevel", StringShape(oneOf: ["DEBUG", "INFO", "WARN"]))
             group = members.optional("LogGroup", StringShape(0...512))
         }
@@ -153,21 +155,31 @@ struct InertSettings: Codable, InputStructure {
         fileSystems = members.optional("FileSystemConfigs", StructureListShape(FileSystem.self, count: 0...1))
         logging = members.optional("LoggingConfig", StructureShape(Logging.self))
         deadLetterTarget = members.optional("DeadLetterConfig", WrappedShape("TargetArn", Self.arn, default: ""))
-        tracingMode = members.optional("TracingConfig", WrappedShape("Mode", StringShape(oneOf: ["Active", "PassThrough"]), default: "PassThrough"))
-        storageMegabytes = members.optional("EphemeralStorage", WrappedShape("Size", IntegerShape(range: 512...32_768), default: 512))
-        snapStart = members.optional("SnapStart", WrappedShape("ApplyOn", StringShape(oneOf: ["PublishedVersions", "None"]), default: "None"))
-        tenantIsolation = members.optional("TenancyConfig", WrappedShape("TenantIsolationMode", StringShape(oneOf: ["PER_TENANT"]), default: ""))
+        tracingMode = members.optional(
+            "TracingConfig",
+            WrappedShape("Mode", StringShape(oneOf: ["Active", "PassThrough"]), default: "PassThrough"))
+        storageMegabytes = members.optional(
+            "EphemeralStorage", WrappedShape("Size", IntegerShape(range: 512...32_768), default: 512))
+        snapStart = members.optional(
+            "SnapStart", WrappedShape("ApplyOn", StringShape(oneOf: ["PublishedVersions", "None"]), default: "None"))
+        tenantIsolation = members.optional(
+            "TenancyConfig", WrappedShape("TenantIsolationMode", StringShape(oneOf: ["PER_TENANT"]), default: ""))
         image = members.optional("ImageConfig", StructureShape(Image.self))
         durability = members.optional("DurableConfig", StructureShape(Durability.self))
-        let instances = WrappedShape("LambdaManagedInstancesCapacityProviderConfig", StructureShape(Capacity.self), default: Capacity.placeholder)
+        let instances = WrappedShape(
+            "LambdaManagedInstancesCapacityProviderConfig", StructureShape(Capacity.self), default: Capacity.placeholder
+        )
         capacity = members.optional("CapacityProviderConfig", instances)
         customRuntime = members.optional("RuntimeConfig", StructureShape(CustomRuntime.self))
-        acceleratorMemory = members.optional("AcceleratorConfig", WrappedShape("AcceleratorMemorySize", IntegerShape(), default: 0))
+        acceleratorMemory = members.optional(
+            "AcceleratorConfig", WrappedShape("AcceleratorMemorySize", IntegerShape(), default: 0))
     }
 
     /// Checks the size of `ImageConfig`. All other settings are bounded by their shapes.
     func checkSize() throws(APIError) {
-        guard image?.byteCount ?? 0 <= Self.imageByteCountMax else { throw .invalidValue("ImageConfig may have 16 KiB at most.") }
+        guard image?.byteCount ?? 0 <= Self.imageByteCountMax else {
+            throw .invalidValue("ImageConfig may have 16 KiB at most.")
+        }
     }
 
     /// Returns these settings, with the values from `old` for those that the request omitted.
@@ -200,15 +212,27 @@ struct InertSettings: Codable, InputStructure {
             }
         }
         if let fileSystems, !fileSystems.isEmpty { json.member("FileSystemConfigs", objects: fileSystems) }
-        if let deadLetterTarget, !deadLetterTarget.isEmpty { json.member("DeadLetterConfig", ["TargetArn": deadLetterTarget]) }
-        if let tenantIsolation, !tenantIsolation.isEmpty { json.member("TenancyConfig", ["TenantIsolationMode": tenantIsolation]) }
-        if let image, image.byteCount > 0 { json.object("ImageConfigResponse") { $0.object("ImageConfig") { image.write(to: &$0) } } }
+        if let deadLetterTarget, !deadLetterTarget.isEmpty {
+            json.member("DeadLetterConfig", ["TargetArn": deadLetterTarget])
+        }
+        if let tenantIsolation, !tenantIsolation.isEmpty {
+            json.member("TenancyConfig", ["TenantIsolationMode": tenantIsolation])
+        }
+        if let image, image.byteCount > 0 {
+            json.object("ImageConfigResponse") { $0.object("ImageConfig") { image.write(to: &$0) } }
+        }
         if let durability, !durability.isEmpty { json.object("DurableConfig") { durability.write(to: &$0) } }
         if let capacity, !capacity.provider.isEmpty {
-            json.object("CapacityProviderConfig") { $0.object("LambdaManagedInstancesCapacityProviderConfig") { capacity.write(to: &$0) } }
+            json.object("CapacityProviderConfig") {
+                $0.object("LambdaManagedInstancesCapacityProviderConfig") { capacity.write(to: &$0) }
+            }
         }
-        if let runtime = customRuntime, !runtime.arn.isEmpty || !runtime.alias.isEmpty { json.object("RuntimeConfig") { runtime.write(to: &$0) } }
-        if let memory = acceleratorMemory, memory != 0 { json.object("AcceleratorConfig") { $0.member("AcceleratorMemorySize", memory) } }
+        if let runtime = customRuntime, !runtime.arn.isEmpty || !runtime.alias.isEmpty {
+            json.object("RuntimeConfig") { runtime.write(to: &$0) }
+        }
+        if let memory = acceleratorMemory, memory != 0 {
+            json.object("AcceleratorConfig") { $0.member("AcceleratorMemorySize", memory) }
+        }
         json.member("TracingConfig", ["Mode": tracingMode ?? "PassThrough"])
         json.object("EphemeralStorage") { $0.member("Size", storageMegabytes ?? 512) }
         json.member("SnapStart", ["ApplyOn": snapStart ?? "None", "OptimizationStatus": "Off"])
@@ -227,7 +251,8 @@ private struct NumberTextShape: Shape {
     var placeholder: String { "0" }
 
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> String? {
-        guard case .number(let number) = value, number.text.utf8.count <= 32, Double(number.text)?.isFinite == true else {
+        guard case .number(let number) = value, number.text.utf8.count <= 32, Double(number.text)?.isFinite == true
+        else {
             problems.wrongType(TypeMismatch.scalar(value, as: "a Double"))
             return nil
         }
@@ -242,10 +267,11 @@ private struct WrappedShape<Content: Shape>: Shape {
     /// Also the value of an empty structure.
     let placeholder: Content.Value
 
-    init(_ name: String, _ content: Content, default value: Content.Value) { 
-    self.name = name
-    self.content = content
-    placeholder = value }
+    init(_ name: String, _ content: Content, default value: Content.Value) {
+        self.name = name
+        self.content = content
+        placeholder = value
+    }
 
     func read(_ value: JSONValue, at path: MemberPath, _ problems: inout Problems) -> Content.Value? {
         guard case .object = value else {

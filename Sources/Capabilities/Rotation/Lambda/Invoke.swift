@@ -54,9 +54,11 @@ enum Invoke: FunctionOperation {
             try call.refuseWhilePaused { APIError(.lambda(.conflict), $0) }
             // Rotation steps are numbered by log index. Setting the top bit queues direct invocations after all of
             // them.
-            let key = InvocationKey(account: call.account, function: arn.key.name, number: SecureRandom.identifier().low | 1 << 63)
+            let key = InvocationKey(
+                account: call.account, function: arn.key.name, number: SecureRandom.identifier().low | 1 << 63)
             let isAwaited = input.type != "Event"
-            let command = FunctionCommand.invoke(function: key.function, number: key.number, payload: input.payload, isAwaited: isAwaited)
+            let command = FunctionCommand.invoke(
+                function: key.function, number: key.number, payload: input.payload, isAwaited: isAwaited)
             return try call.propose(command).flatMap { _ throws(APIError) in
                 guard isAwaited else { return .now(Output(status: 202)) }
                 return try awaitResult(of: key, function, call).map { Output(result: $0, includesLog: input.wantsLog) }
@@ -67,14 +69,19 @@ enum Invoke: FunctionOperation {
     /// Rejects a rotation step that is sent directly to a built-in function. Any caller who may rotate a secret may
     /// also invoke its function, and could otherwise skip straight to finishSecret.
     private static func rejectDirectRotationStep(_ payload: String, of function: LambdaFunction) throws(APIError) {
-        guard function.content.handler.hasPrefix(BuiltInFunction.prefix), try parseEvent(payload.utf8.span.bytes)["Step"] != nil else { return }
+        guard function.content.handler.hasPrefix(BuiltInFunction.prefix),
+            try parseEvent(payload.utf8.span.bytes)["Step"] != nil
+        else { return }
         throw .invalidValue("A built-in function takes steps from rotations alone. Call RotateSecret.")
     }
 
-    private static func awaitResult(of key: InvocationKey, _ function: LambdaFunction, _ call: Call) throws(APIError) -> Reply<InvocationResult> {
+    private static func awaitResult(of key: InvocationKey, _ function: LambdaFunction, _ call: Call) throws(APIError)
+        -> Reply<InvocationResult>
+    {
         // The function runs even if the client disconnects. Ending the wait on disconnect would remove the invocation
         // too early.
-        try call.wait(until: .now() + claimTimeout, endsWithClient: false) { try $0.invocation(key)?.claim }.flatMap { claim throws(APIError) in
+        try call.wait(until: .now() + claimTimeout, endsWithClient: false) { try $0.invocation(key)?.claim }.flatMap {
+            claim throws(APIError) in
             let deadline = NIODeadline.now() + .seconds(claim == nil ? 0 : function.claimSeconds)
             return try call.wait(until: deadline, endsWithClient: false) { store -> InvocationResult? in
                 guard case .answer(let result)? = try store.invocation(key)?.purpose else { return nil }
@@ -82,8 +89,13 @@ enum Invoke: FunctionOperation {
             }.map { result throws(APIError) in
                 // If this proposal is lost, the invocation still expires at its deadline.
                 call.proposeCleanup(.forget(key))
-                if let claim { return result ?? .failure("Runtime.Unknown", "The runner '\(claim.runner)' has not reported in time.") }
-                throw APIError(.lambda(.conflict), "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
+                if let claim {
+                    return result
+                        ?? .failure("Runtime.Unknown", "The runner '\(claim.runner)' has not reported in time.")
+                }
+                throw APIError(
+                    .lambda(.conflict),
+                    "No runner has fetched the event. Start 'conclave function runner' with a key of this account.")
             }
         }
     }
@@ -100,7 +112,10 @@ enum Invoke: FunctionOperation {
             _ = try parseEvent(body)
             return body.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
         }
-        let texts = ["Payload": payload, "InvocationType": request.header("x-amz-invocation-type"), "LogType": request.header("x-amz-log-type")]
+        let texts = [
+            "Payload": payload, "InvocationType": request.header("x-amz-invocation-type"),
+            "LogType": request.header("x-amz-log-type"),
+        ]
         return texts.compactMapValues { $0 }.map { JSONMember(name: $0.key, value: .string($0.value)) }
     }
 
@@ -108,17 +123,25 @@ enum Invoke: FunctionOperation {
         var limits = JSONLimits()
         limits.values = body.byteCount
         do throws(JSONError) { return try JSONReader.read(body, limits: limits) } catch {
-            throw APIError(.lambda(.invalidRequestContent), "Could not parse request body into json: Could not parse payload into json: \(error)")
+            throw APIError(
+                .lambda(.invalidRequestContent),
+                "Could not parse request body into json: Could not parse payload into json: \(error)")
         }
     }
 
     static func response(_ output: ByteBuffer) -> HTTPResponse {
         defer { output.wipe() }
         var members = Members((try? JSONReader.read(output.readableBytesSpan)) ?? .null)
-        let headers = [("ExecutedVersion", "X-Amz-Executed-Version"), ("FunctionError", "X-Amz-Function-Error"), ("LogResult", "X-Amz-Log-Result")]
+        let headers = [
+            ("ExecutedVersion", "X-Amz-Executed-Version"), ("FunctionError", "X-Amz-Function-Error"),
+            ("LogResult", "X-Amz-Log-Result"),
+        ]
         return HTTPResponse(
-            status: UInt16(members.required("StatusCode", IntegerShape())), contentType: ServiceProtocol.rest.contentType,
-            headers: headers.compactMap { member, header in members.optional(member, StringShape()).map { HTTPHeader(header, $0) } },
+            status: UInt16(members.required("StatusCode", IntegerShape())),
+            contentType: ServiceProtocol.rest.contentType,
+            headers: headers.compactMap { member, header in
+                members.optional(member, StringShape()).map { HTTPHeader(header, $0) }
+            },
             body: ByteBuffer(string: members.optional("Payload", StringShape()) ?? ""))
     }
 }

@@ -44,14 +44,19 @@ enum LambdaErrorCode: String, Sendable {
 }
 
 extension APIError.Code {
-    static func lambda(_ code: LambdaErrorCode) -> Self { .service(ServiceErrorCode(service: "lambda", name: code.rawValue, status: code.status)) }
+    static func lambda(_ code: LambdaErrorCode) -> Self {
+        .service(ServiceErrorCode(service: "lambda", name: code.rawValue, status: code.status))
+    }
 }
 
 extension APIError {
     static func invalidValue(_ message: String) -> APIError { APIError(.lambda(.invalidParameterValue), message) }
 
-    static func functionNotFound(_ arn: String) -> APIError { APIError(.lambda(.notFound), "Function not found: \(arn)") }
+    static func functionNotFound(_ arn: String) -> APIError {
+        APIError(.lambda(.notFound), "Function not found: \(arn)")
+    }
 
-    static let functionChanged = APIError(.lambda(.conflict), "The operation cannot be performed at this time. An update is in progress.")
+    static let functionChanged = APIError(
+        .lambda(.conflict), "The operation cannot be performed at this time. An update is in progress.")
     static let roleNotForLambda = invalidValue("The role defined for the function cannot be assumed by Lambda.")
 }

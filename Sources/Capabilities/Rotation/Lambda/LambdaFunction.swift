@@ -39,9 +39,10 @@ package struct LambdaFunction: Sendable {
     var decryptedEnvironment: Result<[String: String], APIError>?
 
     /// Creates a new function with default settings.
-    init(_ arn: FunctionARN) { 
-    self.arn = arn
-    content = Content(name: arn.key.name) }
+    init(_ arn: FunctionARN) {
+        self.arn = arn
+        content = Content(name: arn.key.name)
+    }
 
     init(_ stored: StoredFunction, of account: AccountID, in scope: ARNScope) throws {
         content = try JSONDecoder().decode(Content.self, from: Data(stored.content))
@@ -52,7 +53,8 @@ package struct LambdaFunction: Sendable {
 
     var stored: StoredFunction {
         // Encoding cannot fail, since the content holds only integers and strings.
-        StoredFunction(revision: revision, code: code, content: (try? JSONEncoder().encode(content)).map { [UInt8]($0) } ?? [])
+        StoredFunction(
+            revision: revision, code: code, content: (try? JSONEncoder().encode(content)).map { [UInt8]($0) } ?? [])
     }
 
     /// Returns the function's value for a policy condition key. Only resource tags are supported.
@@ -77,7 +79,9 @@ extension LambdaFunction: OutputStructure {
         json.member("Timeout", content.timeoutSeconds)
         json.member("MemorySize", content.memoryMegabytes)
         let changed = Date(timeIntervalSince1970: Double(content.changedAt) / 1_000)
-        json.member("LastModified", String(Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(changed).dropLast()) + "+0000")
+        json.member(
+            "LastModified",
+            String(Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(changed).dropLast()) + "+0000")
         json.member("Version", FunctionARN.latest)
         json.member("RevisionId", revision.rawValue)
         json.member("State", "Active")
@@ -87,9 +91,12 @@ extension LambdaFunction: OutputStructure {
         (content.inertSettings ?? .placeholder).write(ofFunction: content.name, to: &json)
         if let key = content.environmentKey { json.member("KMSKeyArn", key.arn) }
         switch decryptedEnvironment ?? .success(content.environment) {
-        case .success(let variables): if !variables.isEmpty { json.object("Environment") { $0.member("Variables", variables) } }
+        case .success(let variables):
+            if !variables.isEmpty { json.object("Environment") { $0.member("Variables", variables) } }
         case .failure(let error):
-            json.object("Environment") { $0.member("Error", ["ErrorCode": error.code.wire.type, "Message": error.message ?? ""]) }
+            json.object("Environment") {
+                $0.member("Error", ["ErrorCode": error.code.wire.type, "Message": error.message ?? ""])
+            }
         }
     }
 }

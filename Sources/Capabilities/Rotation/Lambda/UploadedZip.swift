@@ -17,16 +17,20 @@ final class UploadedZip: UploadedMember {
     /// decode twice.
     private let decodeResult = Mutex<Result<Int, APIError>?>(nil)
 
-    private init(_ upload: Upload, text: Range<Int>) { 
-    self.upload = upload
-    self.text = text }
+    private init(_ upload: Upload, text: Range<Int>) {
+        self.upload = upload
+        self.text = text
+    }
 
     /// - Returns: The zip file, and a copy of the body in which `ZipFile` is empty.
     /// - Throws: RequestEntityTooLargeException if that copy still exceeds the normal body limit.
     static func split(_ upload: Upload) throws(APIError) -> (member: UploadedZip, others: SecretBytes) {
         try upload.withBytes { body throws(APIError) in
-            guard let text = findBase64Range(in: UnsafeRawBufferPointer(body)), body.count - text.count <= HTTPLimits.bodyBytesMax else {
-                throw APIError(.tooLarge, "The members other than ZipFile may have \(HTTPLimits.bodyBytesMax) bytes together.")
+            guard let text = findBase64Range(in: UnsafeRawBufferPointer(body)),
+                body.count - text.count <= HTTPLimits.bodyBytesMax
+            else {
+                throw APIError(
+                    .tooLarge, "The members other than ZipFile may have \(HTTPLimits.bodyBytesMax) bytes together.")
             }
             let others = SecretBytes(count: body.count - text.count) { others in
                 others.copyMemory(from: UnsafeRawBufferPointer(rebasing: body[..<text.lowerBound]))
@@ -52,7 +56,9 @@ final class UploadedZip: UploadedMember {
         }
         while position < end {
             guard consume(quote) else {
-                if position < end { depth += body[position] == UInt8(ascii: "{") ? 1 : body[position] == UInt8(ascii: "}") ? -1 : 0 }
+                if position < end {
+                    depth += body[position] == UInt8(ascii: "{") ? 1 : body[position] == UInt8(ascii: "}") ? -1 : 0
+                }
                 position += 1
                 continue
             }
@@ -63,7 +69,9 @@ final class UploadedZip: UploadedMember {
             let isZipFile = (depth == 1 || depth == 2 && isInCode) && name.elementsEqual("ZipFile".utf8)
             position += 1
             guard isZipFile, consume(UInt8(ascii: ":")), consume(quote), let base = body.baseAddress else { continue }
-            return memchr(base + position, CInt(quote), body.count - position).map { position..<base.distance(to: UnsafeRawPointer($0)) }
+            return memchr(base + position, CInt(quote), body.count - position).map {
+                position..<base.distance(to: UnsafeRawPointer($0))
+            }
         }
         return nil
     }
@@ -81,7 +89,9 @@ final class UploadedZip: UploadedMember {
     }
 
     private static func decode(_ text: UnsafeMutableRawBufferPointer) -> Result<Int, APIError> {
-        let count = unescape(text).flatMap { Base64.decodeInPlace(UnsafeMutableRawBufferPointer(rebasing: text[..<$0])) }
+        let count = unescape(text).flatMap {
+            Base64.decodeInPlace(UnsafeMutableRawBufferPointer(rebasing: text[..<$0]))
+        }
         return count.map { .success($0) } ?? .failure(APIError(.serialization, SecretBlobShape.notBase64))
     }
 
@@ -101,7 +111,8 @@ final class UploadedZip: UploadedMember {
                 byte = UInt8(ascii: "/")
                 read += 2
             } else {
-                guard text.count - read >= 6, text[read...].starts(with: #"\u00"#.utf8), let high = PercentEncoding.value(of: text[read + 4]),
+                guard text.count - read >= 6, text[read...].starts(with: #"\u00"#.utf8),
+                    let high = PercentEncoding.value(of: text[read + 4]),
                     let low = PercentEncoding.value(of: text[read + 5])
                 else { return nil }
                 byte = high << 4 | low

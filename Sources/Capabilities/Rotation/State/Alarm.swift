@@ -59,16 +59,22 @@ struct Alarm {
 
 extension Transition {
     /// Reschedules an alarm. A nil `old` creates it, and a nil `new` deletes it.
-    mutating func moveAlarm(_ alarm: Alarm, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction) throws {
+    mutating func moveAlarm(_ alarm: Alarm, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction)
+        throws
+    {
         guard old != new else { return }
         if let old { try delete(tables.alarms, key: alarm.key(at: old).span.bytes, in: &txn) }
-        if let new { try put(tables.alarms, key: alarm.key(at: new).span.bytes, value: alarm.subject.span.bytes, in: &txn) }
+        if let new {
+            try put(tables.alarms, key: alarm.key(at: new).span.bytes, value: alarm.subject.span.bytes, in: &txn)
+        }
     }
 }
 
 extension StateStore {
     /// Returns the secret with that number, if its rotation has an alarm at `time`.
-    func secretOfAlarm(_ number: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws -> SecretReference? {
+    func secretOfAlarm(_ number: UInt64, at time: Timestamp, in txn: borrowing ReadTransaction) throws
+        -> SecretReference?
+    {
         let key = Alarm.rotation(number: number).key(at: time)
         guard let subject = try tables.alarms.raw.get(key.span.bytes, in: txn) else { return nil }
         return try ByteReader.decode(subject) { reader throws(DecodingFailure) in
@@ -84,13 +90,15 @@ extension StateStore {
             var due: [(account: AccountID, command: Command)] = []
             let isPaused = try areRotationsPaused(in: txn)
             try tables.alarms.raw.forEach(in: txn) { key, subject in
-                let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) { reader throws(DecodingFailure) in
+                let (time, kind): (Timestamp, Alarm.Kind) = try ByteReader.decode(key) {
+                    reader throws(DecodingFailure) in
                     defer { reader.skipRest() }
                     return (try reader.timestamp(), try reader.enumCase())
                 }
                 guard due.count < limit, time <= now else { return .stop }
                 if isPaused, kind == .rotation { return .continue }
-                due.append(try ByteReader.decode(subject) { reader throws(DecodingFailure) in try reader.command(for: kind) })
+                due.append(
+                    try ByteReader.decode(subject) { reader throws(DecodingFailure) in try reader.command(for: kind) })
                 return .continue
             }
             return due
@@ -99,7 +107,9 @@ extension StateStore {
 }
 
 extension ByteReader {
-    fileprivate mutating func command(for kind: Alarm.Kind) throws(DecodingFailure) -> (account: AccountID, command: Command) {
+    fileprivate mutating func command(for kind: Alarm.Kind) throws(DecodingFailure) -> (
+        account: AccountID, command: Command
+    ) {
         switch kind {
         case .rotation: return (try account(), .rotation(try reference(), .wake(token: .random())))
         case .upload: return (try account(), .function(.dropUpload(try codeID())))

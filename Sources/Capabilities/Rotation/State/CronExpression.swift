@@ -28,7 +28,9 @@ struct CronExpression: Sendable {
         guard fields.count == 6 else { throw ScheduleError("A cron expression has six fields.") }
         guard Int(fields[0]) == 0 else { throw ScheduleError("Minutes must be 0.") }
         guard fields[5] == "*" else { throw ScheduleError("Year must be *.") }
-        guard (fields[2] == "?") != (fields[4] == "?") else { throw ScheduleError("Exactly one of Day-of-month and Day-of-week must be ?.") }
+        guard (fields[2] == "?") != (fields[4] == "?") else {
+            throw ScheduleError("Exactly one of Day-of-month and Day-of-week must be ?.")
+        }
         hours = try CronField.hours.values(fields[1])
         months = try CronField.months.values(fields[3])
         days = fields[2] == "?" ? try Self.days(ofWeek: fields[4]) : try Self.days(ofMonth: fields[2])
@@ -45,7 +47,9 @@ struct CronExpression: Sendable {
         if text.hasSuffix("L") { return .last(weekday: try CronField.weekdays.value(text.dropLast())) }
         let parts = text.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
         guard parts.count == 2 else { return .ofWeek(try CronField.weekdays.values(text)) }
-        guard let count = Int(parts[1]), (1...5).contains(count) else { throw ScheduleError("The number after # must be 1 to 5.") }
+        guard let count = Int(parts[1]), (1...5).contains(count) else {
+            throw ScheduleError("The number after # must be 1 to 5.")
+        }
         return .nth(count, weekday: try CronField.weekdays.value(parts[0]))
     }
 
@@ -77,8 +81,10 @@ struct CronExpression: Sendable {
 private struct CronField {
     static let hours = CronField(title: "Hours", range: 0...23)
     static let days = CronField(title: "Day-of-month", range: 1...31)
-    static let months = CronField(title: "Month", range: 1...12, names: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(separator: " "))
-    static let weekdays = CronField(title: "Day-of-week", range: 1...7, names: "SUN MON TUE WED THU FRI SAT".split(separator: " "))
+    static let months = CronField(
+        title: "Month", range: 1...12, names: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(separator: " "))
+    static let weekdays = CronField(
+        title: "Day-of-week", range: 1...7, names: "SUN MON TUE WED THU FRI SAT".split(separator: " "))
 
     let title: String
     let range: ClosedRange<Int>
@@ -94,7 +100,9 @@ private struct CronField {
     /// Parses a comma-separated list into sorted, unique values.
     func values(_ text: Substring) throws(ScheduleError) -> [Int] {
         var selected: [Int] = []
-        for item in text.split(separator: ",", omittingEmptySubsequences: false) { selected += try values(ofItem: item) }
+        for item in text.split(separator: ",", omittingEmptySubsequences: false) {
+            selected += try values(ofItem: item)
+        }
         return range.filter(selected.contains)
     }
 
@@ -112,6 +120,8 @@ private struct CronField {
             first = try value(ends[0])
             if ends.count == 2 || !hasStep { last = try value(ends[ends.count - 1]) }
         }
-        return stride(from: first, through: last < first ? last + range.count : last, by: step).map { $0 > range.upperBound ? $0 - range.count : $0 }
+        return stride(from: first, through: last < first ? last + range.count : last, by: step).map {
+            $0 > range.upperBound ? $0 - range.count : $0
+        }
     }
 }

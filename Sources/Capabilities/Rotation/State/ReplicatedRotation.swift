@@ -9,11 +9,15 @@ package struct ReplicatedRotation: Equatable, Sendable {
 }
 
 extension SecretRotation {
-    package var replicated: ReplicatedRotation? { settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt) } }
+    package var replicated: ReplicatedRotation? {
+        settings.map { ReplicatedRotation(settings: $0, lastRotatedAt: lastRotatedAt) }
+    }
 }
 
 extension Transition {
-    package mutating func setRotation(_ replicated: ReplicatedRotation?, ofReplica record: SecretRecord, in txn: inout WriteTransaction) throws {
+    package mutating func setRotation(
+        _ replicated: ReplicatedRotation?, ofReplica record: SecretRecord, in txn: inout WriteTransaction
+    ) throws {
         let old = try store.rotation(of: record, in: txn)
         var new = old
         new.settings = replicated?.settings

@@ -19,16 +19,22 @@ package struct RotationCheck: Equatable, Sendable {
 
 extension SecretRotation {
     /// The current run, if it has failed or is paused. Only a ``RotationCheck`` can test the function then.
-    package var stalledRun: RotationRun? { run.flatMap { !$0.isTest && ($0.failureCount > 0 || $0.phase == .paused) ? $0 : nil } }
+    package var stalledRun: RotationRun? {
+        run.flatMap { !$0.isTest && ($0.failureCount > 0 || $0.phase == .paused) ? $0 : nil }
+    }
 
     /// Whether `setSecret` has succeeded for the current run. Relies on ``retainKeyEvents(of:)``.
-    package var hasSetPassword: Bool { events.contains { $0.token == run?.token && $0.kind == .stepDone && $0.step == .setSecret } }
+    package var hasSetPassword: Bool {
+        events.contains { $0.token == run?.token && $0.kind == .stepDone && $0.step == .setSecret }
+    }
 
     /// The events since the last successful rotation or test, newest first. A successful check during a rotation does
     /// not count, since it says nothing about how that rotation ends.
     var eventsSinceLastSuccess: [RotationEvent] {
         let rotationTokens = Set(events.filter { $0.kind == .stepDone || $0.kind == .stepFailed }.map(\.token))
-        return events.reversed().prefix { $0.kind != .succeeded && ($0.kind != .testSucceeded || rotationTokens.contains($0.token)) }
+        return events.reversed().prefix {
+            $0.kind != .succeeded && ($0.kind != .testSucceeded || rotationTokens.contains($0.token))
+        }
     }
 
     /// Keeps two events of the current run that retries and checks would otherwise evict: the successful `setSecret`
@@ -37,7 +43,10 @@ extension SecretRotation {
         guard let token = run?.token, events.count == StateLimits.rotationEventsMax else { return }
         let all = old.events.filter { !events.contains($0) } + events
         let runIndices = all.indices.filter { all[$0].token == token }
-        let kept = [runIndices.last { all[$0].kind == .stepDone && all[$0].step == .setSecret }, runIndices.last { all[$0].kind == .stepFailed }]
+        let kept = [
+            runIndices.last { all[$0].kind == .stepDone && all[$0].step == .setSecret },
+            runIndices.last { all[$0].kind == .stepFailed },
+        ]
         let dropped = all.indices.filter { !kept.contains($0) }.prefix(all.count - events.count)
         events = all.indices.filter { !dropped.contains($0) }.map { all[$0] }
     }

@@ -123,18 +123,21 @@ extension ByteReader {
         guard format == rowFormat || format == rowFormatWithCheck else { throw .unknownValue }
         return SecretRotation(
             settings: try flag() ? try rotationSettings() : nil, lastRotatedAt: try flag() ? try timestamp() : nil,
-            window: try flag() ? try window() : nil, run: try flag() ? try run() : nil, invocation: try flag() ? try invocationKey() : nil,
+            window: try flag() ? try window() : nil, run: try flag() ? try run() : nil,
+            invocation: try flag() ? try invocationKey() : nil,
             currentVersion: try flag() ? try versionID() : nil,
             events: try list(max: StateLimits.rotationEventsMax) { reader throws(DecodingFailure) in
                 RotationEvent(
-                    at: try reader.timestamp(), kind: try reader.enumCase(), token: try reader.versionID(), step: try reader.enumCase(),
+                    at: try reader.timestamp(), kind: try reader.enumCase(), token: try reader.versionID(),
+                    step: try reader.enumCase(),
                     detail: try reader.text())
             }, check: format == rowFormatWithCheck ? try rotationCheck() : nil)
     }
 
     private mutating func rotationCheck() throws(DecodingFailure) -> RotationCheck {
         RotationCheck(
-            function: try functionNameOrARN(), token: try versionID(), version: try versionID(), invocation: try flag() ? try invocationKey() : nil)
+            function: try functionNameOrARN(), token: try versionID(), version: try versionID(),
+            invocation: try flag() ? try invocationKey() : nil)
     }
 
     package mutating func replicatedRotation() throws(DecodingFailure) -> ReplicatedRotation {
@@ -142,12 +145,14 @@ extension ByteReader {
     }
 
     private mutating func rotationSettings() throws(DecodingFailure) -> RotationSettings {
-        RotationSettings(function: try functionNameOrARN(), rules: try flag() ? try rules() : nil, isEnabled: try flag())
+        RotationSettings(
+            function: try functionNameOrARN(), rules: try flag() ? try rules() : nil, isEnabled: try flag())
     }
 
     private mutating func rules() throws(DecodingFailure) -> RotationRules {
         RotationRules(
-            days: try flag() ? try number(UInt16.self) : nil, expression: try optionalText(max: StateLimits.scheduleBytesMax),
+            days: try flag() ? try number(UInt16.self) : nil,
+            expression: try optionalText(max: StateLimits.scheduleBytesMax),
             duration: try optionalText(max: StateLimits.scheduleBytesMax))
     }
 
@@ -160,7 +165,8 @@ extension ByteReader {
 
     private mutating func run() throws(DecodingFailure) -> RotationRun {
         RotationRun(
-            token: try versionID(), function: try functionNameOrARN(), isTest: try flag(), startedAt: try timestamp(), step: try enumCase(),
+            token: try versionID(), function: try functionNameOrARN(), isTest: try flag(), startedAt: try timestamp(),
+            step: try enumCase(),
             phase: try phase(), failureCount: try number(), hasValue: try flag())
     }
 

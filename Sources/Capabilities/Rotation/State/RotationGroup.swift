@@ -21,10 +21,14 @@ struct RotationGroup: RowGroup {
 
     static var table: TableDescription { .rotations }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
-        let rotation = try store.rotation(in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        let rotation = try store.rotation(
+            in: try store.keyring.openRecord(value, table: table.name, key: key.span.bytes))
         // Replica secrets are skipped too, since their function is in another region.
-        guard let settings = rotation.settings, settings.isEnabled, let account = FunctionARN(settings.function, in: store.scope)?.key.account
+        guard let settings = rotation.settings, settings.isEnabled,
+            let account = FunctionARN(settings.function, in: store.scope)?.key.account
         else { return [:] }
         var groups: [Self: Timestamp] = [:]
         groups[Self(kind: .scheduled, account: account)] = rotation.window?.upperBound
@@ -54,10 +58,13 @@ extension StateStore {
     func rotationWithARN(
         row key: [UInt8], of account: AccountID, in txn: borrowing ReadTransaction
     ) throws -> (rotation: SecretRotation, arn: SecretARN)? {
-        guard let number = StateKeys.number(decoding: key.span.bytes), let rotation = try rotation(of: number, in: txn) else { return nil }
+        guard let number = StateKeys.number(decoding: key.span.bytes), let rotation = try rotation(of: number, in: txn)
+        else { return nil }
         var secret: SecretReference?
         if let due = rotation.dueAt(secret: number) { secret = try secretOfAlarm(number, at: due, in: txn) }
-        if secret == nil, let key = rotation.invocation ?? rotation.check?.invocation { secret = try invocation(key, in: txn)?.secret }
+        if secret == nil, let key = rotation.invocation ?? rotation.check?.invocation {
+            secret = try invocation(key, in: txn)?.secret
+        }
         return secret.map { (rotation, scope.arn(account: account, $0)) }
     }
 }

@@ -40,12 +40,17 @@ package struct RotationSchedule: Sendable {
     private let windowSeconds: Int64
 
     package init(_ rules: RotationRules) throws(ScheduleError) {
-        recurrence = if let expression = rules.expression { try Self.parseExpression(expression) } else { try Self.rate(Int64(rules.days ?? 0), "DAYS") }
+        recurrence =
+            if let expression = rules.expression { try Self.parseExpression(expression) } else {
+                try Self.rate(Int64(rules.days ?? 0), "DAYS")
+            }
         let (defaultSeconds, maxSeconds) = try Self.windowSeconds(of: recurrence)
         let requestedSeconds = rules.duration.map { Int64(UInt8($0.dropLast()) ?? 0) * Self.hour }
         guard requestedSeconds != 0 else { throw ScheduleError("Duration must be at least 1h.") }
         windowSeconds = requestedSeconds ?? defaultSeconds
-        guard windowSeconds <= maxSeconds else { throw ScheduleError("The rotation window must not extend into the next window or the next UTC day.") }
+        guard windowSeconds <= maxSeconds else {
+            throw ScheduleError("The rotation window must not extend into the next window or the next UTC day.")
+        }
     }
 
     private static func parseExpression(_ expression: String) throws(ScheduleError) -> Recurrence {
@@ -55,7 +60,8 @@ package struct RotationSchedule: Sendable {
             guard cron.nextHour(after: 0) != nil else { throw ScheduleError("No year has such a day.") }
             return .cron(cron)
         }
-        guard expression.hasPrefix("rate("), expression.hasSuffix(")"), words.count == 2, let count = Int32(words[0]) else {
+        guard expression.hasPrefix("rate("), expression.hasSuffix(")"), words.count == 2, let count = Int32(words[0])
+        else {
             throw ScheduleError("Write it like rate(10 days) or cron(0 16 ? * SAT *).")
         }
         return try rate(Int64(count), words[1])
@@ -72,14 +78,17 @@ package struct RotationSchedule: Sendable {
 
     package static let rateOutOfRange = ScheduleError("A rate must be in hours or days, from 4 hours to 1000 days.")
 
-    private static func windowSeconds(of recurrence: Recurrence) throws(ScheduleError) -> (usual: Int64, longest: Int64) {
+    private static func windowSeconds(of recurrence: Recurrence) throws(ScheduleError) -> (usual: Int64, longest: Int64)
+    {
         switch recurrence {
         case .days: return (day, day)
         case .hours(let count): return (hour, min(count * hour, day))
         case .seconds(let count): return (count, count)
         case .cron(let cron):
             let restOfDay = day - Int64(cron.hours[cron.hours.count - 1]) * hour
-            guard let gap = zip(cron.hours, cron.hours.dropFirst()).map({ Int64($1 - $0) }).min() else { return (restOfDay, restOfDay) }
+            guard let gap = zip(cron.hours, cron.hours.dropFirst()).map({ Int64($1 - $0) }).min() else {
+                return (restOfDay, restOfDay)
+            }
             guard gap >= hoursApartMin else { throw ScheduleError("Rotations must be at least 4 hours apart.") }
             return (hour, min(gap * hour, restOfDay))
         }
@@ -94,7 +103,9 @@ package struct RotationSchedule: Sendable {
     /// The window that follows a rotation at `time`, from its first second to its last.
     package func window(after time: Timestamp) -> ClosedRange<Timestamp> {
         let start = start(after: time.millisecondsSince1970 / 1_000)
-        return Timestamp(millisecondsSince1970: start * 1_000)...Timestamp(millisecondsSince1970: (start + windowSeconds - 1) * 1_000)
+        return Timestamp(
+            millisecondsSince1970: start * 1_000)...Timestamp(
+                millisecondsSince1970: (start + windowSeconds - 1) * 1_000)
     }
 
     /// Days between the next two windows, at least one. Reported as `AutomaticallyAfterDays` when the rules have an
@@ -113,7 +124,8 @@ package struct RotationSchedule: Sendable {
         case .hours(let count) where count > 24: (second / hour + count) * hour
         case .hours(let count): midnight + min(((second - midnight) / hour / count + 1) * count * hour, day)
         case .seconds(let count): (second / count + 1) * count
-        case .cron(let cron): cron.nextHour(after: second / hour).map { $0 * hour } ?? Timestamp.latestMilliseconds / 1_000
+        case .cron(let cron):
+            cron.nextHour(after: second / hour).map { $0 * hour } ?? Timestamp.latestMilliseconds / 1_000
         }
     }
 }

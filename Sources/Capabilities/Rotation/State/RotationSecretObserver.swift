@@ -6,35 +6,50 @@ package import State
 package struct RotationSecretObserver: SecretObserver {
     package init() {}
 
-    package func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction) {}
+    package func attach(
+        to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction
+    ) {}
     package func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) {}
     package func checkDeletion(of record: SecretRecord, in transition: Transition) {}
 
-    package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome? {
+    package func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws -> Outcome?
+    {
         guard try transition.removesEmptyVersion(move, in: txn) else { return nil }
         return try transition.execute(.abandon, on: move.secret, in: &txn)
     }
 
-    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
         try transition.updateRotationAfterChange(record, in: &txn)
     }
 
-    package func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction) {}
+    package func wasRead(
+        _ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction
+    ) {}
 
-    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws {
+    package func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
+    {
         try transition.removeRotation(of: record, in: &txn)
     }
 
     package func purge(_ secret: SecretReference, in transition: inout Transition, _ txn: inout WriteTransaction) {}
 
-    package func attachVisibleState(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws {
+    package func attachVisibleState(
+        _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction
+    ) throws {
         record.rotation = try store.rotation(of: record.number, in: txn).map(RotationSummary.init)
     }
 
-    package func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) -> String? { nil }
+    package func primaryRegion(
+        of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+    ) -> String? { nil }
 
     package func addPolicyAttributes(
-        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore,
+        _ txn: borrowing some Transaction & ~Copyable
     ) throws {
         protection.rotationFunction = try store.rotation(of: record.number, in: txn)?.settings?.function
     }

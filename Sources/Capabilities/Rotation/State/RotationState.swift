@@ -26,7 +26,8 @@ extension TableDescription {
     /// ``CodeID`` and number -> a sealed part of a function's zip file.
     static let code = TableDescription("code", snapshotOrder: 19, sweep: .sealed(.code), verify: nil)
     /// ``InvocationKey`` -> sealed ``Invocation``.
-    static let invocations = TableDescription("invocations", snapshotOrder: 20, sweep: .sealed(.invocations), verify: nil)
+    static let invocations = TableDescription(
+        "invocations", snapshotOrder: 20, sweep: .sealed(.invocations), verify: nil)
     /// Due time -> the rotation, invocation or upload that the leader must handle then. See ``Alarm``.
     static let alarms = TableDescription("alarms", snapshotOrder: 21, sweep: nil, verify: nil)
 }

@@ -13,16 +13,22 @@ extension Salvage {
         try update(tables.invocations) { key, txn in
             guard let row = try store.open(tables.invocations, key: key.span.bytes, in: txn) else { return }
             let invocation = try store.invocation(in: row)
-            if let deadline = invocation.deadline { try Alarm.invocation(invocation.key).store(at: deadline, in: tables, &txn) }
+            if let deadline = invocation.deadline {
+                try Alarm.invocation(invocation.key).store(at: deadline, in: tables, &txn)
+            }
         }
         try updateSecrets { record, txn in
             guard let rotation = try store.rotation(of: record.number, in: txn) else {
                 guard lost(tables.rotations).keys.contains(StateKeys.number(record.number).array) else { return }
                 return report(store.arn(of: record).description, "its rotation settings are lost")
             }
-            if let due = rotation.dueAt(secret: record.number) { try Alarm.rotation(record).store(at: due, in: tables, &txn) }
+            if let due = rotation.dueAt(secret: record.number) {
+                try Alarm.rotation(record).store(at: due, in: tables, &txn)
+            }
         }
-        if !lost(tables.rotations).isEmpty, lost(tables.rotations).keys.isEmpty { report("rotations", "some secrets may have lost their settings") }
+        if !lost(tables.rotations).isEmpty, lost(tables.rotations).keys.isEmpty {
+            report("rotations", "some secrets may have lost their settings")
+        }
         afterAllSteps { [unowned self] in try deleteRows(of: tables.rotations, exceptNumbers: resourceNumbers) }
     }
 }

@@ -16,12 +16,15 @@ extension SecretRotation {
     mutating func begin(_ token: VersionID, by function: String, of record: inout SecretRecord, at now: Timestamp) {
         let unfinished = record.unfinishedVersion
         if unfinished == nil { record.detach(.pending) }
-        run = RotationRun(token: unfinished ?? token, function: function, isTest: false, startedAt: now, step: .createSecret, hasValue: unfinished != nil)
+        run = RotationRun(
+            token: unfinished ?? token, function: function, isTest: false, startedAt: now, step: .createSecret,
+            hasValue: unfinished != nil)
         appendEvent(.started, at: now)
     }
 
     mutating func beginTest(_ token: VersionID, by function: String, at now: Timestamp) {
-        run = RotationRun(token: token, function: function, isTest: true, startedAt: now, step: .testSecret, hasValue: true)
+        run = RotationRun(
+            token: token, function: function, isTest: true, startedAt: now, step: .testSecret, hasValue: true)
         appendEvent(.testStarted, at: now)
     }
 
@@ -58,7 +61,8 @@ extension SecretRotation {
         if run.isTest { return end(result.isError ? .testFailed : .testSucceeded, result.text, at: now) }
         if result.isError { return fail(result.text, at: now) }
         guard let next = RotationStep(rawValue: run.step.rawValue + 1) else {
-            return currentVersion == run.token ? succeed(at: now) : fail("The function has not moved AWSCURRENT to the new version.", at: now)
+            return currentVersion == run.token
+                ? succeed(at: now) : fail("The function has not moved AWSCURRENT to the new version.", at: now)
         }
         appendEvent(.stepDone, result.text, at: now)
         self.run?.step = next
@@ -75,12 +79,20 @@ extension SecretRotation {
             if run.token == currentVersion || run.token == pending {
                 self.run?.hasValue = true
                 // Succeeds in the same mutation that moves AWSCURRENT, so that no crash can separate the two.
-                if run.token == currentVersion, previousCurrent != currentVersion, run.step == .finishSecret || !run.isAttemptInProgress { succeed(at: now) }
+                if run.token == currentVersion, previousCurrent != currentVersion,
+                    run.step == .finishSecret || !run.isAttemptInProgress
+                {
+                    succeed(at: now)
+                }
                 return
             }
-            if run.hasValue || pending != nil || currentVersion != previousCurrent { abandon("Somebody has written another value, or moved AWSPENDING.", at: now) }
+            if run.hasValue || pending != nil || currentVersion != previousCurrent {
+                abandon("Somebody has written another value, or moved AWSPENDING.", at: now)
+            }
         }
-        if currentVersion != previousCurrent, settings?.schedule?.isRateInDays == true { scheduleNextWindow(after: now) }
+        if currentVersion != previousCurrent, settings?.schedule?.isRateInDays == true {
+            scheduleNextWindow(after: now)
+        }
     }
 
     /// Schedules a retry with exponential backoff. Retries never stop by themselves, since the database may already
@@ -89,7 +101,9 @@ extension SecretRotation {
         guard let count = run?.failureCount else { return }
         appendEvent(.stepFailed, reason, at: now)
         run?.failureCount = count &+ 1
-        run?.phase = .backingOff(until: now.adding(milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), Self.backoffMillisecondsMax)))
+        run?.phase = .backingOff(
+            until: now.adding(
+                milliseconds: min(Self.backoffMillisecondsMin << min(count, 20), Self.backoffMillisecondsMax)))
     }
 
     private mutating func succeed(at now: Timestamp) {
@@ -109,9 +123,14 @@ extension SecretRotation {
         if let run { appendEvent(kind, detail, of: run.token, run.step, at: now) }
     }
 
-    mutating func appendEvent(_ kind: RotationEvent.Kind, _ detail: String = "", of token: VersionID, _ step: RotationStep, at now: Timestamp) {
+    mutating func appendEvent(
+        _ kind: RotationEvent.Kind, _ detail: String = "", of token: VersionID, _ step: RotationStep, at now: Timestamp
+    ) {
         let detail = String(detail.unicodeScalars.prefix(StateLimits.rotationDetailCharactersMax))
-        events = events.suffix(StateLimits.rotationEventsMax - 1) + [RotationEvent(at: now, kind: kind, token: token, step: step, detail: detail)]
+        events =
+            events.suffix(StateLimits.rotationEventsMax - 1) + [
+                RotationEvent(at: now, kind: kind, token: token, step: step, detail: detail)
+            ]
     }
 }
 
@@ -123,6 +142,8 @@ extension SecretRecord {
     /// The version labelled AWSPENDING, unless it is also AWSCURRENT or AWSPREVIOUS: a password that was rolled back
     /// must not be reinstated.
     var unfinishedVersion: VersionID? {
-        version(labelled: .pending).flatMap { $0.labels.contains(.current) || $0.labels.contains(.previous) ? nil : $0.id }
+        version(labelled: .pending).flatMap {
+            $0.labels.contains(.current) || $0.labels.contains(.previous) ? nil : $0.id
+        }
     }
 }

@@ -108,14 +108,17 @@ package final class RotationSummary: SecretAnnex {
         emptyVersion = rotation.run.flatMap { run in
             if run.hasValue { return nil }
             return SecretVersion(
-                id: run.token, createdAt: run.startedAt, labels: [.pending], kind: .binary, fingerprint: SHA256.hash(RawSpan()), valueNumber: 0)
+                id: run.token, createdAt: run.startedAt, labels: [.pending], kind: .binary,
+                fingerprint: SHA256.hash(RawSpan()), valueNumber: 0)
         }
     }
 
     package var readOnly: (region: String, refusal: StoreFailure)? { nil }
 
     package static func == (a: RotationSummary, b: RotationSummary) -> Bool {
-        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion) == (b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion)
+        (a.settings, a.lastRotatedAt, a.nextRotationAt, a.emptyVersion) == (
+            b.settings, b.lastRotatedAt, b.nextRotationAt, b.emptyVersion
+        )
     }
 }
 

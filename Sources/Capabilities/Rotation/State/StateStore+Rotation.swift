@@ -26,7 +26,8 @@ extension StateStore {
             let rotation = try rotation(of: record, in: txn)
             var step: Invocation?
             if let key = rotation.invocation ?? rotation.check?.invocation { step = try invocation(key, in: txn) }
-            return RotationReport(record: record, rotation: rotation, invocation: step, isClusterPaused: try areRotationsPaused(in: txn))
+            return RotationReport(
+                record: record, rotation: rotation, invocation: step, isClusterPaused: try areRotationsPaused(in: txn))
         }
     }
 
@@ -49,7 +50,9 @@ extension StateStore {
     ///
     /// - Returns: The secrets, and whether any were left out because they exceed `limit` or their name is unknown; see
     ///   ``rotationWithARN(row:of:in:)``.
-    func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (secrets: [SecretARN], hasMore: Bool) {
+    func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
+        secrets: [SecretARN], hasMore: Bool
+    ) {
         try withIndex(RotationGroup.self) { index, txn in
             let stuckCutoff = now.adding(milliseconds: -StateLimits.invocationWaitMilliseconds)
             let groups = [
@@ -73,10 +76,13 @@ extension StateStore {
 
     /// Returns the secret's rotation, or an empty one if none is stored.
     func rotation(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> SecretRotation {
-        try rotation(of: record.number, in: txn) ?? SecretRotation(currentVersion: record.version(labelled: .current)?.id)
+        try rotation(of: record.number, in: txn)
+            ?? SecretRotation(currentVersion: record.version(labelled: .current)?.id)
     }
 
     func rotation(in row: [UInt8]) throws -> SecretRotation {
-        try decode(tables.rotations) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() } }
+        try decode(tables.rotations) {
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.rotation() }
+        }
     }
 }

@@ -35,7 +35,8 @@ final class RotationFindings: Sendable {
         let busyAccounts = try store.withIndex(RotationGroup.self) { index, _ in
             Set(index.entries.keys.filter { $0.kind != .scheduled }.map(\.account))
         }
-        return try findings(in: .summary, at: now) + missingRunnerFindings(busyAccounts, at: instant) + overdueDeletions(at: now)
+        return try findings(in: .summary, at: now) + missingRunnerFindings(busyAccounts, at: instant)
+            + overdueDeletions(at: now)
     }
 
     /// Returns the per-secret findings: rotations that are failing or overdue.
@@ -45,7 +46,9 @@ final class RotationFindings: Sendable {
             for (group, entries) in index.entries where scope.includes(group.account) {
                 switch group.kind {
                 case .failing: findings += try list(entries[...], of: group, limit: scope.listedMax, in: txn)
-                case .scheduled: findings += try list(index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
+                case .scheduled:
+                    findings += try list(
+                        index.entries(of: group, before: now), of: group, limit: scope.listedMax, in: txn)
                 case .inProgress: break
                 }
             }
@@ -55,20 +58,25 @@ final class RotationFindings: Sendable {
 
     private static let paused = Finding(
         "rotation-paused", .warning,
-        text: "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
+        text:
+            "No secret is rotated, no function runs and no scheduled deletion happens, because this cluster was restored from a snapshot. "
             + "Resume only when the original cluster is gone for good.",
         advice: "conclave rotation resume --data-dir DIRECTORY")
 
     private func overdueDeletions(at now: Timestamp) throws -> [Finding] {
-        guard let hold = try store.deletionHold(at: now), let end = hold.endsAt, try !store.deletions(heldBy: hold, limit: 1).isEmpty else {
+        guard let hold = try store.deletionHold(at: now), let end = hold.endsAt,
+            try !store.deletions(heldBy: hold, limit: 1).isEmpty
+        else {
             return []
         }
         let time = UTCTime(millisecondsSince1970: end.millisecondsSince1970).text.prefix(19) + "Z"
         return [
             Finding(
                 "deletions-overdue", .warning,
-                text: "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
-                advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY", since: hold.through, expires: end)
+                text:
+                    "Secrets, parameters or KMS keys were overdue for deletion after the restore. They will be deleted at \(time).",
+                advice: "List them, and keep those that you need: conclave rotation resume --data-dir DIRECTORY",
+                since: hold.through, expires: end)
         ]
     }
 
@@ -76,12 +84,17 @@ final class RotationFindings: Sendable {
 
     /// Builds findings for the oldest `limit` entries, and only counts the rest.
     private func list(
-        _ entries: ArraySlice<TableIndex<RotationGroup>.Entry>, of group: RotationGroup, limit: Int, in txn: borrowing ReadTransaction
+        _ entries: ArraySlice<TableIndex<RotationGroup>.Entry>, of group: RotationGroup, limit: Int,
+        in txn: borrowing ReadTransaction
     ) throws -> [Finding] {
         var findings: [Finding] = []
         for entry in entries.prefix(limit) {
-            guard let (rotation, arn) = try store.rotationWithARN(row: entry.key, of: group.account, in: txn) else { continue }
-            let (text, advice) = group.kind == .failing ? try describeFailure(of: rotation, arn, in: txn) : describeOverdue(of: rotation, arn)
+            guard let (rotation, arn) = try store.rotationWithARN(row: entry.key, of: group.account, in: txn) else {
+                continue
+            }
+            let (text, advice) =
+                group.kind == .failing
+                ? try describeFailure(of: rotation, arn, in: txn) : describeOverdue(of: rotation, arn)
             findings.append(
                 Finding(
                     group.kind == .failing ? "rotation-failing" : "rotation-overdue", .warning, subject: "\(arn)",
@@ -93,26 +106,41 @@ final class RotationFindings: Sendable {
         return [
             Finding(
                 "rotation-failing", .warning, subject: "account \(group.account)", owner: .account(group.account),
-                text: "Rotations without a schedule were abandoned after setSecret: \(remainingCount). Their databases may not accept the current values.",
-                advice: "Find them with 'conclave rotation list' and 'conclave rotation show SECRET'. For each: conclave rotation check SECRET",
+                text:
+                    "Rotations without a schedule were abandoned after setSecret: \(remainingCount). Their databases may not accept the current values.",
+                advice:
+                    "Find them with 'conclave rotation list' and 'conclave rotation show SECRET'. For each: conclave rotation check SECRET",
                 since: entries.first?.time)
         ]
     }
 
-    private func describeFailure(of rotation: SecretRotation, _ arn: SecretARN, in txn: borrowing ReadTransaction) throws -> (String, String) {
+    private func describeFailure(of rotation: SecretRotation, _ arn: SecretARN, in txn: borrowing ReadTransaction)
+        throws -> (String, String)
+    {
         guard let run = rotation.run, !run.isTest else {
-            return ("The rotation was abandoned after setSecret, so the database may not accept the current value.", "conclave rotation check \(arn)")
+            return (
+                "The rotation was abandoned after setSecret, so the database may not accept the current value.",
+                "conclave rotation check \(arn)"
+            )
         }
         let event = rotation.events.last { $0.kind == .stepFailed }
         var cause = "'conclave rotation show' has the function's error."
-        if let event, try isDetailFromBuiltInFunction(event, of: run.function, in: txn) { cause = event.detail + (event.detail.hasSuffix(".") ? "" : ".") }
-        return ("The rotation fails at \(event?.step ?? run.step): \(cause) Fix the cause, then retry.", "conclave rotation retry \(arn)")
+        if let event, try isDetailFromBuiltInFunction(event, of: run.function, in: txn) {
+            cause = event.detail + (event.detail.hasSuffix(".") ? "" : ".")
+        }
+        return (
+            "The rotation fails at \(event?.step ?? run.step): \(cause) Fix the cause, then retry.",
+            "conclave rotation retry \(arn)"
+        )
     }
 
     /// Whether a built-in function wrote the event's detail. Other functions could quote any secret that they can read,
     /// and findings are logged.
-    private func isDetailFromBuiltInFunction(_ event: RotationEvent, of function: String, in txn: borrowing ReadTransaction) throws -> Bool {
-        guard let key = FunctionARN(function, in: store.scope)?.key, let stored = try store.function(key, in: txn) else { return false }
+    private func isDetailFromBuiltInFunction(
+        _ event: RotationEvent, of function: String, in txn: borrowing ReadTransaction
+    ) throws -> Bool {
+        guard let key = FunctionARN(function, in: store.scope)?.key, let stored = try store.function(key, in: txn)
+        else { return false }
         let content = try LambdaFunction(stored, of: key.account, in: store.scope).content
         return content.changedAt <= event.at.millisecondsSince1970
             && BuiltInFunction.allCases.contains { $0 != .url && $0.handler == content.handler }
@@ -125,15 +153,21 @@ final class RotationFindings: Sendable {
 
     // MARK: Runners
 
-    private func missingRunnerFindings(_ accounts: Set<AccountID>, at instant: ContinuousClock.Instant) throws -> [Finding] {
+    private func missingRunnerFindings(_ accounts: Set<AccountID>, at instant: ContinuousClock.Instant) throws
+        -> [Finding]
+    {
         let previousHeads = heads.withLock { $0 }
         var new: [AccountID: QueueHead] = [:]
         for account in accounts {
-            guard let step = try store.waitingInvocations(of: account, functions: nil, limit: Self.queueScanLimit).first(where: { $0.deadline == nil })
+            guard
+                let step = try store.waitingInvocations(of: account, functions: nil, limit: Self.queueScanLimit).first(
+                    where: { $0.deadline == nil })
             else { continue }
-            var head = previousHeads[account].flatMap { $0.step == step ? $0 : nil } ?? QueueHead(step: step, seenAt: instant)
+            var head =
+                previousHeads[account].flatMap { $0.step == step ? $0 : nil } ?? QueueHead(step: step, seenAt: instant)
             if !head.isReported, instant - head.seenAt >= Self.idleTimeout {
-                head.isReported = try instant - head.seenAt >= Self.busyTimeout || store.claimedInvocations(of: account).isEmpty
+                head.isReported =
+                    try instant - head.seenAt >= Self.busyTimeout || store.claimedInvocations(of: account).isEmpty
             }
             new[account] = head
         }
@@ -141,7 +175,8 @@ final class RotationFindings: Sendable {
         return new.filter(\.value.isReported).map { account, head in
             Finding(
                 "rotation-no-runner", .warning, subject: "account \(account)", owner: .account(account),
-                text: "Rotations wait, because no runner fetches the steps of the function '\(head.step.key.function)'. "
+                text:
+                    "Rotations wait, because no runner fetches the steps of the function '\(head.step.key.function)'. "
                     + "Start a runner with a key of this account.",
                 advice: "conclave function runner --work-dir ~/conclave-runner")
         }

@@ -15,7 +15,9 @@ package struct RotationScheduler: LeaderTask {
         let store = state.store
         var isPaused = (try? store.areRotationsPaused()) == true
         if isPaused {
-            logger.warning("rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'")
+            logger.warning(
+                "rotations are paused, as this cluster was restored; when it replaces the original, run 'conclave rotation resume'"
+            )
         }
         while !Task.isCancelled {
             if isPaused, (try? store.areRotationsPaused()) == false {

@@ -6,7 +6,8 @@ internal import Operator
 
 struct OperatorClose: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "close", abstract: "Close every node at once: the nodes drop their keys from memory, and stop serving.",
+        commandName: "close",
+        abstract: "Close every node at once: the nodes drop their keys from memory, and stop serving.",
         discussion: """
             A node stays closed through restarts, whatever seals it has, until 'conclave operator open' is run on its machine. The exit status is 1 \
             if a node has not confirmed that it is closed.
@@ -24,8 +25,11 @@ struct OperatorClose: ParsableCommand {
     }
 
     private static func text(_ report: ClosingReport) -> String {
-        let explanation = report.recorded ? "It closes when it next hears from a leader" : "No majority has recorded the closing"
-        let missing = report.notClosed.map { "Node \($0) has not confirmed. \(explanation); if it runs, run this command on its machine.\n" }
+        let explanation =
+            report.recorded ? "It closes when it next hears from a leader" : "No majority has recorded the closing"
+        let missing = report.notClosed.map {
+            "Node \($0) has not confirmed. \(explanation); if it runs, run this command on its machine.\n"
+        }
         return (report.closed.map { "Node \($0) is closed.\n" } + missing).joined()
     }
 }
@@ -47,7 +51,8 @@ struct OperatorOpen: ParsableCommand {
         var state = try node.ask(.state, for: SealState.self)
         if shares.isGiven, let recipient = state.recipient {
             try shares.read { share in
-                state = try node.ask(.open(share: recipient.encrypt(share, context: SealState.shareContext)), for: SealState.self)
+                state = try node.ask(
+                    .open(share: recipient.encrypt(share, context: SealState.shareContext)), for: SealState.self)
                 return state.status == .opening || state.status == .open
             }
         } else {
@@ -59,7 +64,8 @@ struct OperatorOpen: ParsableCommand {
         }
         state.recipient = nil
         let progress = state.shares.map { "; \($0.summary)" } ?? ""
-        FileHandles.print(node.format == .json ? JSONText.line(state) : "The node is \(state.status.rawValue)\(progress).\n")
+        FileHandles.print(
+            node.format == .json ? JSONText.line(state) : "The node is \(state.status.rawValue)\(progress).\n")
     }
 }
 
@@ -69,7 +75,9 @@ extension RunningNode {
     fileprivate func wait(until status: SealState.Status) throws(CommandFailure) {
         let deadline = ContinuousClock.now + .seconds(60)
         while (try? ask(.state, for: SealState.self))?.status != status {
-            guard .now < deadline else { throw CommandFailure(description: "the node is not \(status.rawValue) after a minute; look at its log") }
+            guard .now < deadline else {
+                throw CommandFailure(description: "the node is not \(status.rawValue) after a minute; look at its log")
+            }
             usleep(50_000)
         }
     }

@@ -27,7 +27,8 @@ struct KMSSeal {
     private func bytes(_ name: String, in answer: SecretObject) throws(CommandFailure) -> SecretBytes {
         // 6,144 bytes is the maximum size of a CiphertextBlob in AWS's API model.
         guard let text = answer.secret(name), let bytes = Base64.decode(text), (1...6_144).contains(bytes.count) else {
-            throw CommandFailure(description: "the answer of \(key.endpoint) has no \(name); is that the endpoint of a KMS?")
+            throw CommandFailure(
+                description: "the answer of \(key.endpoint) has no \(name); is that the endpoint of a KMS?")
         }
         return bytes
     }
@@ -39,9 +40,11 @@ struct KMSSeal {
         let connection = try await HTTPSConnection.open(endpoint, tls: tls, answerTimeout: .seconds(10))
         defer { Task { await connection.close() } }
         let answer = try await connection.post(
-            target: "TrentService.\(operation)", service: "kms", body: request(member, bytes), as: credentials, region: key.region)
+            target: "TrentService.\(operation)", service: "kms", body: request(member, bytes), as: credentials,
+            region: key.region)
         guard answer.status == 200 else {
-            throw CommandFailure(description: "\(key.endpoint) refuses \(operation): \(SecretsAnswer(answer).refusal.prefix(500))")
+            throw CommandFailure(
+                description: "\(key.endpoint) refuses \(operation): \(SecretsAnswer(answer).refusal.prefix(500))")
         }
         return SecretObject(answer.body) ?? SecretObject()
     }
@@ -50,7 +53,8 @@ struct KMSSeal {
         var json = JSONWriter()
         json.beginObject()
         json.member("KeyId", key.keyID)
-        json.member("EncryptionContext", value: .object([JSONMember(name: "conclave:cluster", value: .string(clusterID))]))
+        json.member(
+            "EncryptionContext", value: .object([JSONMember(name: "conclave:cluster", value: .string(clusterID))]))
         json.member(member, base64: bytes)
         json.endObject()
         return json.finish()
@@ -61,7 +65,9 @@ struct KMSSeal {
         let variables: ClientIdentity? = EnvironmentVariables.text("AWS_ACCESS_KEY_ID") == nil ? nil : .variables
         let identity = key.credentialsFile.map { ClientIdentity.profile("default", file: $0) } ?? variables
         guard let credentials = try identity?.userCredentials() else {
-            throw CommandFailure(description: "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID")
+            throw CommandFailure(
+                description: "the seal has no --credentials-file, and the process that uses it has no AWS_ACCESS_KEY_ID"
+            )
         }
         return credentials
     }

@@ -19,10 +19,13 @@ struct AddSealOptions: ParsableArguments {
         return name
     }
 
-    func addNodeSeal(_ kind: String, _ spec: SealRequest.SealSpec) throws { node.printSuccess("Seal '\(try add(kind, spec))' opens this node.") }
+    func addNodeSeal(_ kind: String, _ spec: SealRequest.SealSpec) throws {
+        node.printSuccess("Seal '\(try add(kind, spec))' opens this node.")
+    }
 
     static func parseName(_ text: String) throws(InvalidValue) -> String {
-        guard (1...64).contains(text.count), text.first != "-", text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
+        guard (1...64).contains(text.count), text.first != "-",
+            text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
         else { throw InvalidValue("is not a name of 1 to 64 letters, digits, dots, hyphens and underscores") }
         return text
     }
@@ -45,7 +48,9 @@ extension SealCommands {
     struct File: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "file", abstract: "A file of 32 random bytes, for this node.",
-            discussion: "Example:\n  conclave operator seal add file /mnt/keys/seal.key --name outside --data-dir /var/lib/conclave")
+            discussion:
+                "Example:\n  conclave operator seal add file /mnt/keys/seal.key --name outside --data-dir /var/lib/conclave"
+        )
         @Argument(help: "The key file. It is created if it does not exist.")
         var file: String
         @OptionGroup var seal: AddSealOptions
@@ -66,7 +71,10 @@ extension SealCommands {
         @OptionGroup var seal: AddSealOptions
 
         func run() throws {
-            try seal.addNodeSeal("credential", .credential(name: try RawSetting(text: credential, origin: "the credential").parse(AddSealOptions.parseName)))
+            try seal.addNodeSeal(
+                "credential",
+                .credential(
+                    name: try RawSetting(text: credential, origin: "the credential").parse(AddSealOptions.parseName)))
         }
     }
 
@@ -99,25 +107,33 @@ extension SealCommands {
         var region: String
         @Option(help: "The key's id, ARN or alias.")
         var keyId: String
-        @Option(help: "A credentials file as AWS's tools read it, with a profile 'default'. (default: the AWS_... variables of the node)")
+        @Option(
+            help:
+                "A credentials file as AWS's tools read it, with a profile 'default'. (default: the AWS_... variables of the node)"
+        )
         var credentialsFile: String?
-        @Option(help: "File with the authorities that the endpoint's certificate is from. (default: those of the system)")
+        @Option(
+            help: "File with the authorities that the endpoint's certificate is from. (default: those of the system)")
         var caBundle: String?
         @OptionGroup var seal: AddSealOptions
 
         func run() throws {
             let key = ExternalKey(
                 endpoint: try RawSetting(text: endpointUrl, origin: "--endpoint-url").parse(APIEndpoint.parse).url,
-                region: try RawSetting(text: region.trimmed, origin: "--region").parse(AddSealOptions.parseName), keyID: keyId.trimmed,
+                region: try RawSetting(text: region.trimmed, origin: "--region").parse(AddSealOptions.parseName),
+                keyID: keyId.trimmed,
                 credentialsFile: try credentialsFile.map { try AddSealOptions.absolutePath($0, "--credentials-file") },
                 authoritiesFile: try caBundle.map { try AddSealOptions.absolutePath($0, "--ca-bundle") })
-            seal.node.printSuccess("Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal test")
+            seal.node.printSuccess(
+                "Seal '\(try seal.add("kms", .kms(key)))' opens this node. Try it on each of the others: conclave operator seal test"
+            )
         }
     }
 
     struct Shares: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "shares", abstract: "Key shares for people. A threshold of the shares opens any node and any later snapshot.",
+            commandName: "shares",
+            abstract: "Key shares for people. A threshold of the shares opens any node and any later snapshot.",
             discussion: """
                 The command prints the shares once, one on each line, and stores them nowhere.
 
@@ -133,16 +149,22 @@ extension SealCommands {
         func run() throws {
             let key = SealKey.random()
             guard let (set, shares) = ShareSet.split(key, into: count, threshold: threshold) else {
-                throw CommandFailure(description: "--threshold must be at least 2 and at most --count, which is at most \(ShareSet.countMax)")
+                throw CommandFailure(
+                    description:
+                        "--threshold must be at least 2 and at most --count, which is at most \(ShareSet.countMax)")
             }
             let name = try seal.add("shares", .shares(set, key.recipient))
             let isJSON = seal.node.format == .json
             let (before, between, after) =
-                isJSON ? (#"{"name":"\#(name)","threshold":\#(threshold),"shares":[""#, #"",""#, "\"]}\n") : ("", "\n", "\n")
+                isJSON
+                ? (#"{"name":"\#(name)","threshold":\#(threshold),"shares":[""#, #"",""#, "\"]}\n") : ("", "\n", "\n")
             for share in shares {
-                let piece = SecretBytes(share.number == 1 ? before : between, share.text, share.number == count ? after : "")
+                let piece = SecretBytes(
+                    share.number == 1 ? before : between, share.text, share.number == count ? after : "")
                 guard piece.withUnsafeBytes({ FileHandles.write($0) }) else {
-                    throw CommandFailure(description: "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
+                    throw CommandFailure(
+                        description:
+                            "the shares could not be printed, and are lost; run: conclave operator seal remove \(name)")
                 }
             }
             guard !isJSON else { return }

@@ -6,14 +6,18 @@ internal import Operator
 /// `conclave operator seal ...`: manages the seals, each of which can unlock the root key.
 struct SealCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "seal", abstract: "Add, test and remove the seals that unlock a node's keys: files, credentials, shares, a KMS, a TPM.",
+        commandName: "seal",
+        abstract: "Add, test and remove the seals that unlock a node's keys: files, credentials, shares, a KMS, a TPM.",
         subcommands: [Add.self, List.self, Test.self, Remove.self])
 
     /// Validates a seal name without echoing it. A share passed here by mistake must not reach an error message or the
     /// audit trail.
     private static func check(name: String?) throws(CommandFailure) {
         guard let name, (try? AddSealOptions.parseName(name)) == nil else { return }
-        throw CommandFailure(description: "that is not the name of a seal; shares are never arguments, so give --shares alone and then enter them")
+        throw CommandFailure(
+            description:
+                "that is not the name of a seal; shares are never arguments, so give --shares alone and then enter them"
+        )
     }
 
     struct List: ParsableCommand {
@@ -27,9 +31,13 @@ struct SealCommands: ParsableCommand {
             let rows: [SealRow]
             do {
                 rows = try node.ask(.list, for: [SealRow].self)
-            } catch is NodeNotRunning { rows = try SealedKeyring(path: directory.keyringFile).labels.map { SealRow($0) } }
+            } catch is NodeNotRunning {
+                rows = try SealedKeyring(path: directory.keyringFile).labels.map { SealRow($0) }
+            }
             let cells = rows.map { [$0.name, $0.kind, $0.node, $0.unattended ? "yes" : "no", $0.source] }
-            FileHandles.print(node.format == .json ? JSONText.line(rows) : TextTable.text(["NAME", "KIND", "NODE", "UNATTENDED", "SOURCE"], cells))
+            FileHandles.print(
+                node.format == .json
+                    ? JSONText.line(rows) : TextTable.text(["NAME", "KIND", "NODE", "UNATTENDED", "SOURCE"], cells))
         }
     }
 
@@ -51,8 +59,12 @@ struct SealCommands: ParsableCommand {
             try SealCommands.check(name: name)
             if shares.isGiven { return try testShares() }
             let results = try node.ask(.test(name: name), for: [SealTestResult].self)
-            guard !results.isEmpty else { throw CommandFailure(description: "this node has no unattended seal; try its shares with --shares") }
-            let lines = results.map { "Seal '\($0.name)' " + ($0.problem.map { "does not open this node: \($0)\n" } ?? "opens this node.\n") }
+            guard !results.isEmpty else {
+                throw CommandFailure(description: "this node has no unattended seal; try its shares with --shares")
+            }
+            let lines = results.map {
+                "Seal '\($0.name)' " + ($0.problem.map { "does not open this node: \($0)\n" } ?? "opens this node.\n")
+            }
             FileHandles.print(node.format == .json ? JSONText.line(results) : lines.joined())
             if results.contains(where: { $0.problem != nil }) { throw ExitCode.failure }
         }
@@ -64,7 +76,9 @@ struct SealCommands: ParsableCommand {
             let collector = try shares.collect(for: labels)
             guard let progress = collector.progress else { throw CommandFailure(description: "no share was entered") }
             let keyring = try collector.key.map { try sealed.open(with: $0) }
-            let text = keyring == nil ? "Each share is right; \(progress.summary).\n" : "Seal '\(progress.seal)' opens this node.\n"
+            let text =
+                keyring == nil
+                ? "Each share is right; \(progress.summary).\n" : "Seal '\(progress.seal)' opens this node.\n"
             FileHandles.print(node.format == .json ? JSONText.line(progress) : text)
         }
     }
@@ -88,7 +102,8 @@ struct SealCommands: ParsableCommand {
             let labels = try SealedKeyring(path: try DataDirectory(flag: node.dataDir).keyringFile).labels
             _ = try node.sendRequest(SealRequest.remove(name: name, proof: try shares.key(for: labels)?.recipient))
             node.printSuccess(
-                "Seal '\(name)' is removed. It still opens older snapshots, and they hold today's keys until you run: conclave operator rotate-keys")
+                "Seal '\(name)' is removed. It still opens older snapshots, and they hold today's keys until you run: conclave operator rotate-keys"
+            )
         }
     }
 }

@@ -25,7 +25,8 @@ struct SealHandler: Sendable {
             return .init(json: keyring.seals.map { SealRow($0.label) } + theirs)
         case .test(let name): return .init(json: try await test(name))
         case .add(let name, let making): return try await performChange { try await add(name, making) }
-        case .remove(let name, let proof): return try await performChange { try await remove(try seal(named: name), proof: proof) }
+        case .remove(let name, let proof):
+            return try await performChange { try await remove(try seal(named: name), proof: proof) }
         case .lendRootKey: return .init(body: keyring.rootKeyForOperator)
         case .close:
             try checkLevel()
@@ -33,19 +34,25 @@ struct SealHandler: Sendable {
             answer.stream = { [closer] _ in closer.stopIfClosed() }
             return answer
         case .state, .open:
-            guard !closer.closing.state.isClosed else { throw CommandFailure(description: "the node is closing; try again") }
+            guard !closer.closing.state.isClosed else {
+                throw CommandFailure(description: "the node is closing; try again")
+            }
             if case .open = request { try closer.closing.open() }
             return .init(json: SealState(status: .open))
         }
     }
 
     private func checkLevel() throws(CommandFailure) {
-        guard member.node.board.featureLevel >= .v0_6 else { throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)") }
+        guard member.node.board.featureLevel >= .v0_6 else {
+            throw CommandFailure(description: "\(ProposalFailure.needsUpgrade)")
+        }
     }
 
     private func seal(named name: String) throws(CommandFailure) -> Seal {
         let seals = keyring.seals
-        guard let seal = seals.first(where: { $0.label.name == name }) else { throw CommandFailure(noSeal: name, among: seals.map(\.label)) }
+        guard let seal = seals.first(where: { $0.label.name == name }) else {
+            throw CommandFailure(noSeal: name, among: seals.map(\.label))
+        }
         return seal
     }
 
@@ -73,8 +80,14 @@ struct SealHandler: Sendable {
     private func add(_ name: String, _ spec: SealRequest.SealSpec) async throws {
         guard !keyring.seals.contains(where: { $0.label.name == name }) else { throw Self.refusal(.sealNameTaken) }
         let seal: Seal
-        do { seal = try await make(name, spec) } catch { throw CommandFailure(description: "the seal is not added: \(error)") }
-        if seal.label.isShared { try await propose(.addShared(seal)) } else { try await setOwnSeals(task.ownSeals + [seal]) }
+        do { seal = try await make(name, spec) } catch {
+            throw CommandFailure(description: "the seal is not added: \(error)")
+        }
+        if seal.label.isShared {
+            try await propose(.addShared(seal))
+        } else {
+            try await setOwnSeals(task.ownSeals + [seal])
+        }
     }
 
     private func make(_ name: String, _ spec: SealRequest.SealSpec) async throws -> Seal {
@@ -89,7 +102,8 @@ struct SealHandler: Sendable {
         case .tpm: source = try await TPMSeal.make()
         }
         if case .kms(let key, _) = source, (try? task.store.material(ofKeyNamed: key.keyID, for: .nobody)) != nil {
-            throw CommandFailure(description: "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
+            throw CommandFailure(
+                description: "that key is in this cluster, and cannot open it when all nodes are down; use another KMS")
         }
         let label = SealLabel(name: name, source: source)
         return Seal(label, recipient: try await task.keys.key(of: label).recipient)
@@ -98,13 +112,19 @@ struct SealHandler: Sendable {
     /// Removes a seal, but only after another seal has just proved that it opens this node.
     private func remove(_ seal: Seal, proof: SealRecipient?) async throws {
         // If a node has no seals of its own, only shared seals count: this node's own seals cannot open it.
-        let nodeWithoutOwnSeals = seal.label.isShared ? try task.store.seals().ownInOrder.first(where: { $0.seals.isEmpty })?.node : nil
+        let nodeWithoutOwnSeals =
+            seal.label.isShared ? try task.store.seals().ownInOrder.first(where: { $0.seals.isEmpty })?.node : nil
         let remaining = keyring.seals.filter { $0 != seal && (nodeWithoutOwnSeals == nil || $0.label.isShared) }
         guard !remaining.isEmpty else { throw Self.refusal(.lastSeal(nodeWithoutOwnSeals ?? member.node.id)) }
         if !remaining.contains(where: { $0.recipient == proof }) {
-            try await requireWorkingSeal(remaining, nodeWithoutOwnSeals.map { "node \($0), which has none of its own" } ?? "this node")
+            try await requireWorkingSeal(
+                remaining, nodeWithoutOwnSeals.map { "node \($0), which has none of its own" } ?? "this node")
         }
-        if seal.label.isShared { try await propose(.removeShared(name: seal.label.name)) } else { try await setOwnSeals(task.ownSeals.filter { $0 != seal }) }
+        if seal.label.isShared {
+            try await propose(.removeShared(name: seal.label.name))
+        } else {
+            try await setOwnSeals(task.ownSeals.filter { $0 != seal })
+        }
     }
 
     private func requireWorkingSeal(_ seals: [Seal], _ node: String) async throws(CommandFailure) {
@@ -134,9 +154,14 @@ struct SealHandler: Sendable {
 
     private static func refusal(_ failure: SealFailure) -> CommandFailure {
         switch failure {
-        case .lastSeal(let id): CommandFailure(description: "that is the last seal of node \(id), and nothing would open it; add another one first")
-        case .sealNameTaken: CommandFailure(description: "there is a seal of that name already; give another with --name")
-        case .tooManySeals: CommandFailure(description: "a node may have \(Seal.countMax) seals of its own, and share as many; remove one first")
+        case .lastSeal(let id):
+            CommandFailure(
+                description: "that is the last seal of node \(id), and nothing would open it; add another one first")
+        case .sealNameTaken:
+            CommandFailure(description: "there is a seal of that name already; give another with --name")
+        case .tooManySeals:
+            CommandFailure(
+                description: "a node may have \(Seal.countMax) seals of its own, and share as many; remove one first")
         }
     }
 }

@@ -8,17 +8,22 @@ package struct SealKeyProvider: Sendable {
     let keyFile: String
     package let clusterID: String
 
-    package init(keyFile: String, clusterID: String) { 
-    self.keyFile = keyFile
-    self.clusterID = clusterID }
+    package init(keyFile: String, clusterID: String) {
+        self.keyFile = keyFile
+        self.clusterID = clusterID
+    }
 
     func key(of label: SealLabel) async throws -> SealKey {
         switch label.source {
         case .file(let path?) where !PrivateFile.exists(path):
-            throw CommandFailure(description: "'\(path)' is missing or out of reach; put it back, or add another seal and remove this one")
+            throw CommandFailure(
+                description:
+                    "'\(path)' is missing or out of reach; put it back, or add another seal and remove this one")
         case .file(let path): return try SealKey(keyFile: path ?? keyFile)
         case .credential(let name):
-            guard let directory = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"), PrivateFile.exists("\(directory)/\(name)") else {
+            guard let directory = EnvironmentVariables.text("CREDENTIALS_DIRECTORY"),
+                PrivateFile.exists("\(directory)/\(name)")
+            else {
                 throw CommandFailure(
                     description:
                         "systemd has given this process no credential '\(name)'; put LoadCredentialEncrypted=\(name):FILE into its unit, and restart it"
@@ -27,14 +32,18 @@ package struct SealKeyProvider: Sendable {
             return try SealKey(keyFile: "\(directory)/\(name)")
         case .kms(let key, let ciphertext): return try await KMSSeal(key: key, clusterID: clusterID).decrypt(ciphertext)
         case .tpm(let key, let peer): return try await TPMSeal.key(key, peer: peer)
-        case .shares(let set): throw CommandFailure(description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
+        case .shares(let set):
+            throw CommandFailure(
+                description: "it takes \(set.threshold) of its \(set.count) shares; enter them with --shares")
         }
     }
 
     /// Tries the given seals in turn, file-based ones first.
     ///
     /// - Throws: An error that lists why each seal failed.
-    func open(_ sealed: SealedKeyring, by labels: [SealLabel]) async throws(CommandFailure) -> (keyring: Keyring, seal: String) {
+    func open(_ sealed: SealedKeyring, by labels: [SealLabel]) async throws(CommandFailure) -> (
+        keyring: Keyring, seal: String
+    ) {
         var reasons: [String] = []
         for label in labels.filter(\.isFileBased) + labels.filter({ !$0.isFileBased }) {
             do {
@@ -68,7 +77,9 @@ extension Backup {
     package init(path: String, seal: SealKey?, else keyring: Keyring) throws {
         guard try seal != nil || Backup.keyrings(path: path).contains(where: { $0.hasRootKey(of: keyring) }) else {
             throw CommandFailure(
-                description: "'\(path)' was saved before the keys were rotated, and opens only with a seal or the shares of its time")
+                description:
+                    "'\(path)' was saved before the keys were rotated, and opens only with a seal or the shares of its time"
+            )
         }
         self = try seal.map { try Backup(path: path, seal: $0) } ?? Backup(path: path, keyring: keyring)
     }

@@ -13,7 +13,9 @@ package struct SealOptions: ParsableArguments {
 
     /// Other seals are used only on request, because an endpoint stored in a snapshot is not authenticated until the
     /// snapshot is opened.
-    @Option(name: .customLong("seal"), help: "Name of a seal to use in place of that file, such as a KMS or this machine's TPM.")
+    @Option(
+        name: .customLong("seal"),
+        help: "Name of a seal to use in place of that file, such as a KMS or this machine's TPM.")
     var name: String?
 
     @OptionGroup package var shares: ShareOptions
@@ -41,8 +43,11 @@ package struct SealOptions: ParsableArguments {
     package func keyring(of directory: DataDirectory) async throws -> Keyring {
         let sealed = try SealedKeyring(path: directory.keyringFile)
         let keyFile = try directory.sealKeyFile(flag: sealKeyFile)
-        if isKeyFileOverridden || sealKeyFile != nil { return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile)) }
-        return try await SealKeyProvider(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels).keyring
+        if isKeyFileOverridden || sealKeyFile != nil {
+            return try sealed.open(with: try await key(for: [sealed], keyFile: keyFile))
+        }
+        return try await SealKeyProvider(keyFile: keyFile, clusterID: sealed.clusterID).open(sealed, by: sealed.labels)
+            .keyring
     }
 }
 
@@ -64,6 +69,9 @@ extension AdminClient {
 
 extension CommandFailure {
     init(noSeal name: String, among labels: [SealLabel]) {
-        self.init(description: "there is no seal '\(name)' here; there are: \(Set(labels.map(\.name)).sorted().joined(separator: ", "))")
+        self.init(
+            description:
+                "there is no seal '\(name)' here; there are: \(Set(labels.map(\.name)).sorted().joined(separator: ", "))"
+        )
     }
 }

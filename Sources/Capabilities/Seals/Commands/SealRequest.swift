@@ -119,5 +119,7 @@ struct SealState: Codable, Sendable {
 }
 
 extension RunningNode {
-    func ask<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body { try JSONText.value(body, from: try sendRequest(request)) }
+    func ask<Body: Decodable>(_ request: SealRequest, for body: Body.Type) throws -> Body {
+        try JSONText.value(body, from: try sendRequest(request))
+    }
 }

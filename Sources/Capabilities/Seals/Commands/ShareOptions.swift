@@ -8,7 +8,9 @@ package import Keyring
 package struct ShareOptions: ParsableArguments {
     private static let inputByteCountMax = 64 << 10
 
-    @Flag(name: .customLong("shares"), help: "Ask for shares on the terminal, or read them from standard input, one on each line.")
+    @Flag(
+        name: .customLong("shares"),
+        help: "Ask for shares on the terminal, or read them from standard input, one on each line.")
     var readsInput = false
 
     @Option(name: .customLong("share-file"), help: "A file with shares, one on each line. May be repeated.")
@@ -29,7 +31,9 @@ package struct ShareOptions: ParsableArguments {
     }
 
     func collect(for labels: [SealLabel]) throws -> ShareCollector {
-        guard labels.contains(where: { !$0.isUnattended }) else { throw CommandFailure(description: "these keys are under no seal of shares") }
+        guard labels.contains(where: { !$0.isUnattended }) else {
+            throw CommandFailure(description: "these keys are under no seal of shares")
+        }
         var collector = ShareCollector(for: labels)
         try read {
             try collector.add(try Share(text: $0))
@@ -49,16 +53,23 @@ package struct ShareOptions: ParsableArguments {
     }
 
     /// Passes each line to `consume`, skipping blank lines and comments. Returns true once `consume` does.
-    private static func readLines(of text: SecretBytes, from origin: String, _ consume: (SecretBytes) throws -> Bool) throws -> Bool {
+    private static func readLines(of text: SecretBytes, from origin: String, _ consume: (SecretBytes) throws -> Bool)
+        throws -> Bool
+    {
         let lines: [(number: Int, text: SecretBytes)] = text.withUnsafeBytes { bytes in
-            bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated().compactMap { index, line in
-                guard let first = line.first(where: { $0 > UInt8(ascii: " ") }), first != UInt8(ascii: "#") else { return nil }
+            bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated().compactMap {
+                index, line in
+                guard let first = line.first(where: { $0 > UInt8(ascii: " ") }), first != UInt8(ascii: "#") else {
+                    return nil
+                }
                 return (index + 1, SecretBytes(copying: UnsafeRawBufferPointer(rebasing: line)))
             }
         }
         guard !lines.isEmpty else { throw CommandFailure(description: "\(origin) has no share") }
         for line in lines {
-            do { if try consume(line.text) { return true } } catch { throw CommandFailure(description: "line \(line.number) of \(origin): \(error)") }
+            do { if try consume(line.text) { return true } } catch {
+                throw CommandFailure(description: "line \(line.number) of \(origin): \(error)")
+            }
         }
         return false
     }
@@ -66,7 +77,9 @@ package struct ShareOptions: ParsableArguments {
     private static func readStandardInput() -> SecretBytes {
         var count = 0
         let buffer = SecretBytes(count: inputByteCountMax) { buffer in
-            while case let more = Glibc.read(STDIN_FILENO, buffer.baseAddress?.advanced(by: count), buffer.count - count), more > 0 { count += more }
+            while case let more = Glibc.read(
+                STDIN_FILENO, buffer.baseAddress?.advanced(by: count), buffer.count - count), more > 0
+            { count += more }
         }
         return SecretBytes(copying: buffer.bytes.extracting(0..<count))
     }

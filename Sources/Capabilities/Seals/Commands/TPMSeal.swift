@@ -35,23 +35,31 @@ enum TPMSeal {
     private static func openssl(_ arguments: [String], _ inputs: SecretBytes...) async throws -> SecretBytes {
         let output = try OwnedDescriptor.inMemory()
         var process = WatchedProcess(command: [program] + arguments + ["-out", "/dev/fd/3"])
-        process.environment = ["TSS2_LOG=all+none"] + variables.compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
+        process.environment =
+            ["TSS2_LOG=all+none"]
+            + variables.compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
         process.files = try [output] + inputs.map { try OwnedDescriptor.inMemory([$0]) }
         let run = try await process.run(ProcessTimer(.seconds(20)))
         var bytes = output.leadingBytes
         defer { bytes.withUnsafeMutableBytes { wipe($0) } }
-        guard run.exitStatus == .exited(0), !bytes.isEmpty else { throw CommandFailure(description: failureReason(run)) }
+        guard run.exitStatus == .exited(0), !bytes.isEmpty else {
+            throw CommandFailure(description: failureReason(run))
+        }
         return SecretBytes(copying: bytes.span.bytes)
     }
 
     private static func failureReason(_ run: WatchedProcess.RunResult) -> String {
         if run.exitStatus == .timedOut { return "the TPM does not answer" }
         let lines = run.lines
-        if lines.contains(where: { $0.contains("DSO support") }) { return "OpenSSL has no provider for a TPM; install the package tpm2-openssl" }
+        if lines.contains(where: { $0.contains("DSO support") }) {
+            return "OpenSSL has no provider for a TPM; install the package tpm2-openssl"
+        }
         if lines.contains(where: { $0.contains("unable to load provider") }) {
-            return "no TPM can be reached; let the node open /dev/tpmrm0, or name the TPM in its variable TPM2OPENSSL_TCTI"
+            return
+                "no TPM can be reached; let the node open /dev/tpmrm0, or name the TPM in its variable TPM2OPENSSL_TCTI"
         }
         let errorLine = lines.first { $0.contains("tpm:") } ?? lines.first ?? ""
-        return "the TPM refuses; it may be another one, cleared, or locked out (\(errorLine.split(separator: ":").last ?? ""))"
+        return
+            "the TPM refuses; it may be another one, cleared, or locked out (\(errorLine.split(separator: ":").last ?? ""))"
     }
 }

@@ -31,7 +31,9 @@ extension SealCommand: StateCommand {
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {

@@ -27,7 +27,9 @@ package struct SealRecord: Equatable, Sendable {
     package init() {}
 
     /// ``setOwnSeals``, sorted by node ID.
-    package var ownInOrder: [(node: NodeID, seals: [Seal])] { own.sorted { $0.key < $1.key }.map { ($0.key, $0.value) } }
+    package var ownInOrder: [(node: NodeID, seals: [Seal])] {
+        own.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
     package var all: [Seal] { shared + ownInOrder.flatMap(\.seals) }
 
     /// - Parameter nodes: The active nodes.
@@ -46,7 +48,9 @@ package struct SealRecord: Equatable, Sendable {
             record.closeNumber = max(closeNumber, number)
             record.closedNodes = nodes
         }
-        if record.shared.isEmpty, let nodeWithoutSeals = nodes.first(where: { record.own[$0] == [] }) { throw .lastSeal(nodeWithoutSeals) }
+        if record.shared.isEmpty, let nodeWithoutSeals = nodes.first(where: { record.own[$0] == [] }) {
+            throw .lastSeal(nodeWithoutSeals)
+        }
         return record
     }
 }

@@ -74,5 +74,7 @@ extension ByteReader {
         }
     }
 
-    fileprivate mutating func seals() throws(DecodingFailure) -> [Seal] { try list { reader throws(DecodingFailure) in try reader.seal() } }
+    fileprivate mutating func seals() throws(DecodingFailure) -> [Seal] {
+        try list { reader throws(DecodingFailure) in try reader.seal() }
+    }
 }

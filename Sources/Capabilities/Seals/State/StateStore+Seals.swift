@@ -8,7 +8,9 @@ extension StateStore {
     package func seals() throws -> SealRecord { try environment.read { txn in try seals(in: txn) } }
 
     fileprivate func seals(in txn: borrowing some Transaction & ~Copyable) throws -> SealRecord {
-        guard let plaintext = try open(tables.cluster, key: StateKeys.seals.span.bytes, in: txn) else { return SealRecord() }
+        guard let plaintext = try open(tables.cluster, key: StateKeys.seals.span.bytes, in: txn) else {
+            return SealRecord()
+        }
         var record = try decode(tables.cluster) { try SealRecord(decoding: plaintext.span.bytes) }
         let nodes = try activeNodes(in: txn)
         record.own = record.own.filter { nodes.contains($0.key) }
@@ -20,10 +22,14 @@ extension Transition {
     mutating func execute(_ command: SealCommand, in txn: inout WriteTransaction) throws -> Outcome {
         var record = try store.seals(in: txn)
         let nodes = try store.activeNodes(in: txn)
-        do throws(SealFailure) { record = try record.applying(by: command, nodes: nodes) } catch { throw StoreFailure.refusal(error) }
+        do throws(SealFailure) { record = try record.applying(by: command, nodes: nodes) } catch {
+            throw StoreFailure.refusal(error)
+        }
         try seal(tables.cluster, key: StateKeys.seals.span.bytes, plaintext: record.encode().span.bytes, in: &txn)
         guard case .setOwn(let node, _) = command else { return .done }
-        for case let observer as any SealObserver in store.schema.observers { try observer.sealsWereReported(by: node, in: &self, &txn) }
+        for case let observer as any SealObserver in store.schema.observers {
+            try observer.sealsWereReported(by: node, in: &self, &txn)
+        }
         return .done
     }
 }

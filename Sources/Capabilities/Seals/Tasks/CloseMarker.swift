@@ -44,6 +44,8 @@ package struct CloseMarker: Sendable {
     }
 
     private func write(_ status: String, _ number: UInt64) throws(CommandFailure) {
-        try Self.lock.withLock { _ throws(CommandFailure) in try TextFile.write("\(Self.magic) \(status) \(max(number, state.number))\n", to: path) }
+        try Self.lock.withLock { _ throws(CommandFailure) in
+            try TextFile.write("\(Self.magic) \(status) \(max(number, state.number))\n", to: path)
+        }
     }
 }

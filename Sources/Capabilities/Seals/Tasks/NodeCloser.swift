@@ -37,7 +37,9 @@ package struct NodeCloser: Sendable {
         let isClosedHere = markClosed(number)
         let isRecorded = await commitClose(number, member)
         let nodes = ((try? store.nodes()) ?? []).filter { $0.state == .active }.map(\.id)
-        let answers = nodes.map { id in Task { id == member.node.id ? isClosedHere : await member.close(id, closing: number) } }
+        let answers = nodes.map { id in
+            Task { id == member.node.id ? isClosedHere : await member.close(id, closing: number) }
+        }
         var report = ClosingReport(closed: [], notClosed: [], recorded: isRecorded)
         for (id, answer) in zip(nodes, answers) {
             if await answer.value { report.closed.append(id.raw) } else { report.notClosed.append(id.raw) }
@@ -79,13 +81,18 @@ package struct NodeCloser: Sendable {
             guard let record = try? store.seals() else { continue }
             if let now = clock.trustedNow {
                 let latest = max(UInt64(now.millisecondsSince1970), record.closeNumber)
-                if handledNumber > latest + Self.clockSkewMillisecondsMax, (try? closing.lowerNumber(to: latest)) != nil { handledNumber = latest }
+                if handledNumber > latest + Self.clockSkewMillisecondsMax, (try? closing.lowerNumber(to: latest)) != nil
+                {
+                    handledNumber = latest
+                }
             }
             guard record.closeNumber > handledNumber, record.closedNodes.contains(node) else { continue }
             // A very recent close is left to the initiating node, which is about to send its request and needs a
             // response.
             if CloseMarker.currentCloseNumber &- record.closeNumber < 2 * Self.commitTimeoutMilliseconds { continue }
-            if record.closeNumber <= closing.state.number || close(record.closeNumber) { handledNumber = record.closeNumber }
+            if record.closeNumber <= closing.state.number || close(record.closeNumber) {
+                handledNumber = record.closeNumber
+            }
         } while (try? await Task.sleep(for: .milliseconds(100))) != nil
     }
 }

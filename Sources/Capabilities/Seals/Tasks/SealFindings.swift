@@ -15,7 +15,8 @@ extension SealTask {
             Finding(
                 "seal-failing", isLocked ? .critical : .warning, subject: "seal \(result.name) of \(node)",
                 text: "The seal would not open the node now: \(result.problem ?? ""). "
-                    + (isLocked ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
+                    + (isLocked
+                        ? "No other seal would: do not restart the node." : "A restart depends on the other seals.")
                     + " Fix the cause, then test the seal.",
                 advice: "conclave operator seal test --data-dir ITS_DIRECTORY")
         }
@@ -23,7 +24,8 @@ extension SealTask {
             findings.append(
                 Finding(
                     "seal-key-with-data", .advice, subject: node,
-                    text: "The key of the seal '\(seal.label.name)' is in the data directory. Anyone who copies that directory can read every secret, "
+                    text:
+                        "The key of the seal '\(seal.label.name)' is in the data directory. Anyone who copies that directory can read every secret, "
                         + "and losing the disk also loses the key of the snapshots. Choose a FILE on another volume.",
                     advice: "conclave operator seal add file FILE --name outside --data-dir ITS_DIRECTORY"
                         + " && conclave operator seal remove \(seal.label.name) --data-dir ITS_DIRECTORY"))

@@ -48,7 +48,9 @@ final class SealTask: Sendable {
                 if didAnnounce { delay = .seconds(1) }
             } catch {
                 // Only keyring failures are logged as errors. A cluster that accepts no writes is reported elsewhere.
-                logger.log(level: error is KeyringError ? .error : .debug, "the seals are not up to date", metadata: ["error": "\(error)"])
+                logger.log(
+                    level: error is KeyringError ? .error : .debug, "the seals are not up to date",
+                    metadata: ["error": "\(error)"])
                 delay = .seconds(2)
             }
         } while (try? await Task.sleep(for: delay)) != nil
@@ -71,7 +73,9 @@ final class SealTask: Sendable {
         let wanted = try store.seals().shared
         guard wanted != sharedSeals else { return }
         try store.keyring.changeSeals(at: path) { seals in seals.filter { !$0.label.isShared } + wanted }
-        logger.notice("the seals of this node have changed", metadata: ["seals": .array(store.keyring.seals.map { .string($0.label.name) })])
+        logger.notice(
+            "the seals of this node have changed",
+            metadata: ["seals": .array(store.keyring.seals.map { .string($0.label.name) })])
     }
 
     /// Reports this node's own seals to the cluster, so that they can open any node's snapshots.
@@ -118,7 +122,8 @@ final class SealTask: Sendable {
         guard !Task.isCancelled, unattended.contains(seal) else { return }
         let last = testResults.withLock { $0.updateValue((result, .now), forKey: seal) }
         guard let problem = result.problem, last?.trial.problem == nil else { return }
-        logger.warning("a seal would not open this node now", metadata: ["seal": "\(result.name)", "reason": "\(problem)"])
+        logger.warning(
+            "a seal would not open this node now", metadata: ["seal": "\(result.name)", "reason": "\(problem)"])
     }
 
     private func testPeriodically() async {
@@ -129,7 +134,8 @@ final class SealTask: Sendable {
 
     private func isDue(_ seal: Seal) -> Bool {
         guard let last = testResults.withLock({ $0[seal] }) else { return true }
-        return .now - last.at >= (seal.label.isFileBased || last.trial.problem != nil ? Self.shortTestInterval : Self.testInterval)
+        return .now - last.at
+            >= (seal.label.isFileBased || last.trial.problem != nil ? Self.shortTestInterval : Self.testInterval)
     }
 
     func addMetrics(to page: inout MetricsPage) {

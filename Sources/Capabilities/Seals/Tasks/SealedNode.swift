@@ -34,7 +34,9 @@ package final class SealedNode: Sendable {
     private let shareTransportKey = SealKey.random()
     private let state: Mutex<State>
 
-    package init(_ sealed: SealedKeyring, keys: SealKeyProvider, closing: CloseMarker, findings: FindingRegistry, logger: Logger) {
+    package init(
+        _ sealed: SealedKeyring, keys: SealKeyProvider, closing: CloseMarker, findings: FindingRegistry, logger: Logger
+    ) {
         self.sealed = sealed
         self.keys = keys
         self.closing = closing
@@ -58,7 +60,10 @@ package final class SealedNode: Sendable {
 
     package var responder: OpsResponder {
         OpsResponder(
-            health: { OpsResponder.Health(canServe: false, line: #"{"status":"\#(self.report.status.rawValue)","sealed":true}"#) },
+            health: {
+                OpsResponder.Health(
+                    canServe: false, line: #"{"status":"\#(self.report.status.rawValue)","sealed":true}"#)
+            },
             metrics: {
                 var page = MetricsPage()
                 page.add(isSealed: true)
@@ -69,7 +74,9 @@ package final class SealedNode: Sendable {
 
     private var report: SealState {
         state.withLock {
-            SealState(status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed, shares: $0.shares.progress, recipient: shareTransportKey.recipient)
+            SealState(
+                status: $0.keyring != nil ? .opening : $0.isClosed ? .closed : .sealed, shares: $0.shares.progress,
+                recipient: shareTransportKey.recipient)
         }
     }
 
@@ -83,7 +90,9 @@ package final class SealedNode: Sendable {
                 state.withLock { if !$0.isClosed { finishOpening(keyring, from: seal, &$0) } }
             } catch {
                 if error.description != lastReason, !Task.isCancelled {
-                    logger.warning("the node is sealed, and waits for a seal or for 'conclave operator open'", metadata: ["reason": "\(error)"])
+                    logger.warning(
+                        "the node is sealed, and waits for a seal or for 'conclave operator open'",
+                        metadata: ["reason": "\(error)"])
                 }
                 backoff = min(backoff * 2, Self.backoffMax)
                 lastReason = error.description
@@ -95,7 +104,9 @@ package final class SealedNode: Sendable {
 
     private func finishOpening(_ keyring: Keyring, from seal: String, _ state: inout State) {
         guard state.keyring == nil else { return }
-        let numbers = state.shares.progress.flatMap { $0.seal == seal ? $0.entered.map { "\($0)" }.joined(separator: " ") : nil }
+        let numbers = state.shares.progress.flatMap {
+            $0.seal == seal ? $0.entered.map { "\($0)" }.joined(separator: " ") : nil
+        }
         let fields = AuditFields(.act, "NodeOpened", ["seal": seal, "shares": numbers]).with(.ok)
         state.records.append(AuditRecord(fields, at: WallClock.milliseconds))
         state.keyring = keyring
@@ -106,11 +117,15 @@ package final class SealedNode: Sendable {
     // MARK: Admin requests
 
     package func answer(_ line: Data, on channel: any Channel) async -> AdminHandler.Answer {
-        if case .findings? = ClusterRequest(line: line) { return AdminHandler.Answer(json: StatusReport(findings: [finding])) }
+        if case .findings? = ClusterRequest(line: line) {
+            return AdminHandler.Answer(json: StatusReport(findings: [finding]))
+        }
         guard let request = SealRequest(line: line) else { return AdminHandler.Answer(error: refusal.description) }
         let caller = await LocalCaller.of(channel)
         func record(_ problem: String?, _ state: inout State) {
-            guard var fields = request.auditFields?.with(problem == nil ? .ok : .failed), state.records.count < Self.recordCountMax else { return }
+            guard var fields = request.auditFields?.with(problem == nil ? .ok : .failed),
+                state.records.count < Self.recordCountMax
+            else { return }
             fields.add(.callerType, "Operator")
             fields.add(.errorMessage, problem)
             caller?.add(to: &fields)
@@ -135,7 +150,8 @@ package final class SealedNode: Sendable {
     private var refusal: CommandFailure {
         let status = report.status
         return CommandFailure(
-            description: "the node is \(status.rawValue); " + (status == .opening ? "try again" : "open it with: conclave operator open"))
+            description: "the node is \(status.rawValue); "
+                + (status == .opening ? "try again" : "open it with: conclave operator open"))
     }
 
     /// - Returns: The keyring and the seal's name, if the request has unsealed the keyring.
@@ -146,14 +162,17 @@ package final class SealedNode: Sendable {
         case .open(let share?): return try addShare(share)
         case .close:
             guard try close() else { throw refusal }
-            throw CommandFailure(description: "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
+            throw CommandFailure(
+                description:
+                    "this node is closed, but cannot tell other nodes without its keys; if one is open, run this there")
         case .add, .test, .remove, .lendRootKey: throw refusal
         }
     }
 
     private func addShare(_ message: [UInt8]) throws -> (keyring: Keyring, seal: String)? {
         guard let text = try? shareTransportKey.decrypt(message, context: SealState.shareContext) else {
-            throw CommandFailure(description: "the node was restarted meanwhile; run the command again, and enter all shares")
+            throw CommandFailure(
+                description: "the node was restarted meanwhile; run the command again, and enter all shares")
         }
         let share = try Share(text: text)
         let shares = try state.withLock { state in

@@ -17,11 +17,14 @@ extension AccountView {
     ///
     /// - Parameter secret: Nil for all secrets of the account.
     func withAccessDates(of secret: SecretKey?) -> Reply<AccountView> {
-        current().flatMap { view in flushAccessDates(of: secret).flatMap { _ in waitForAccessDates() }.map { _ in view } }
+        current().flatMap { view in flushAccessDates(of: secret).flatMap { _ in waitForAccessDates() }.map { _ in view }
+        }
     }
 
     private func flushAccessDates(of secret: SecretKey?) -> Reply<Void> {
-        guard cluster.accessRecorder.hasUnstoredReads(of: secret?.name, in: secret?.account ?? account) else { return .now(()) }
+        guard cluster.accessRecorder.hasUnstoredReads(of: secret?.name, in: secret?.account ?? account) else {
+            return .now(())
+        }
         let promise = eventLoop.makePromise(of: Void.self)
         let timeout = eventLoop.scheduleTask(in: Self.accessDatesTimeout) { promise.succeed() }
         cluster.accessRecorder.flush {

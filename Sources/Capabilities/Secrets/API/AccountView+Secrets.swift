@@ -39,7 +39,9 @@ extension AccountView {
 
     /// Returns a page of the account's secrets. The search runs off the event loop, since a hundred records can hold
     /// megabytes of tags.
-    func list(_ query: ListQuery, where isWanted: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure) -> Reply<ListPage> {
+    func list(_ query: ListQuery, where isWanted: @escaping @Sendable (SecretRecord) -> Bool) throws(StateFailure)
+        -> Reply<ListPage>
+    {
         let cluster = cluster
         let eventLoop = eventLoop
         let search: @Sendable (StateStore) throws -> ListPage = { store in try store.list(query, where: isWanted) }
@@ -65,7 +67,8 @@ extension AccountView {
     ///   encrypted value) is invalid.
     /// - Parameter known: The secret's reference, if the caller has just read it.
     package func change(
-        _ address: SecretAddress, known: SecretReference? = nil, _ command: @escaping @Sendable (SecretReference) -> Command
+        _ address: SecretAddress, known: SecretReference? = nil,
+        _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
         if let known = try cluster.query({ store in try known ?? store.reference(at: address) }) {
             return try change(known, at: address, attempts: Self.attemptsMax, command)
@@ -76,7 +79,8 @@ extension AccountView {
     }
 
     private func change(
-        _ secret: SecretReference, at address: SecretAddress, attempts: Int, _ command: @escaping @Sendable (SecretReference) -> Command
+        _ secret: SecretReference, at address: SecretAddress, attempts: Int,
+        _ command: @escaping @Sendable (SecretReference) -> Command
     ) throws(StateFailure) -> Reply<Outcome> {
         try propose(command(secret), in: address.key.account).flatMap { outcome throws(StateFailure) in
             guard case .failed(.secretNotFound) = outcome, attempts > 1 else { return .now(outcome) }

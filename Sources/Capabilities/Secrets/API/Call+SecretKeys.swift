@@ -16,14 +16,18 @@ extension Call {
     /// - Parameter legacyKeyID: The secret's existing legacy key ID, which may be given again even though it names no
     ///   key.
     /// - Returns: Nil for the default key.
-    package func validatedKey(named text: String, for secret: SecretARN, legacyKeyID: String? = nil) throws(APIError) -> LoadedKey? {
+    package func validatedKey(named text: String, for secret: SecretARN, legacyKeyID: String? = nil) throws(APIError)
+        -> LoadedKey?
+    {
         guard !text.isEmpty else { return nil }
         let name = try? keyName(text, in: secret.account)
         let found: LoadedKey
         do throws(APIError) {
             found = try key(named: text, in: secret.account)
             // Parameter Store's default key cannot be used for secrets.
-            if found.id.isParameterDefault { throw APIError(key: (name ?? .key(found.id)).notFound(in: services.scope)) }
+            if found.id.isParameterDefault {
+                throw APIError(key: (name ?? .key(found.id)).notFound(in: services.scope))
+            }
         } catch {
             guard error.code == .kms(.notFound) else { throw error }
             let level = try store.runQuery { try $0.level() }
@@ -32,11 +36,16 @@ extension Call {
             throw wrapKMSError(error, as: .invalidParameter, "The operation failed because of an invalid KMS key:")
         }
         if found.id.isDefault, found.id.account == secret.account { return nil }
-        try requireKeyAccessViaSecret([.generateDataKey, .decrypt], found, secret: secret, version: Self.keyValidationVersionID, alias: name?.aliasName)
+        try requireKeyAccessViaSecret(
+            [.generateDataKey, .decrypt], found, secret: secret, version: Self.keyValidationVersionID,
+            alias: name?.aliasName)
         switch found.failure {
         case nil: return found
-        case .disabled?: throw APIError(.invalidParameter, "The operation failed because the specified KMS key is disabled.")
-        case let failure?: throw wrapKMSError(APIError(key: failure), as: .preconditionNotMet, "The operation failed because of the KMS key's state:")
+        case .disabled?:
+            throw APIError(.invalidParameter, "The operation failed because the specified KMS key is disabled.")
+        case let failure?:
+            throw wrapKMSError(
+                APIError(key: failure), as: .preconditionNotMet, "The operation failed because of the KMS key's state:")
         }
     }
 
@@ -48,7 +57,8 @@ extension Call {
     func keyARN(named text: String, for secret: SecretFacts?) throws(APIError) -> String {
         let scope = services.scope
         let owner = secret?.account ?? account
-        guard let name = try? keyName(text, in: owner), name.account == account || name.account == owner && secret?.policy != nil,
+        guard let name = try? keyName(text, in: owner),
+            name.account == account || name.account == owner && secret?.policy != nil,
             let key = try services.keys.key(name)
         else { return KMSKeyID.arn(of: text, at: scope.kmsARN(account: owner, "")) }
         return key.id.isDefault ? scope.kmsARN(account: name.account, DefaultKey.alias) : key.arn
@@ -60,11 +70,13 @@ extension Call {
         key: LoadedKey, material: KeyMaterial
     ) {
         do throws(APIError) {
-            let writer = KMSKeyCache.Writer(rights: try services.authorizer.rights(of: self), keyID: text, owner: secret.account)
+            let writer = KMSKeyCache.Writer(
+                rights: try services.authorizer.rights(of: self), keyID: text, owner: secret.account)
             if let key = services.keys.key(allowedTo: writer) { return (key, try key.material()) }
             let name = try keyName(text, in: secret.account)
             guard let key = try services.keys.key(name) else { throw APIError(key: name.notFound(in: services.scope)) }
-            let isGeneral = try requireKeyAccessViaSecret([.generateDataKey, .decrypt], key, secret: secret, version: version, alias: name.aliasName)
+            let isGeneral = try requireKeyAccessViaSecret(
+                [.generateDataKey, .decrypt], key, secret: secret, version: version, alias: name.aliasName)
             if isGeneral { services.keys.remember(key, allowedTo: writer) }
             return (key, try key.material())
         } catch {
@@ -122,7 +134,8 @@ extension Call {
     /// Wraps a KMS error in a Secrets Manager error. Other errors are returned unchanged.
     private func wrapKMSError(_ error: APIError, as code: APIError.Code, _ prefix: String) -> APIError {
         guard let inner = error.code.name(in: "kms") else { return error }
-        return APIError(code, "\(prefix) \(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
+        return APIError(
+            code, "\(prefix) \(error.message ?? "null") \(KMS.messageSuffix(forError: inner, in: requestID))")
     }
 }
 
@@ -135,7 +148,8 @@ extension AccountView {
     package func relying(on key: LoadedKey?) -> AccountView {
         guard let key, permit?.accounts.contains(key.basis) != true else { return self }
         var view = self
-        view.permit = Permit(accounts: (permit?.accounts ?? []) + [key.basis], resourceFingerprint: permit?.resourceFingerprint)
+        view.permit = Permit(
+            accounts: (permit?.accounts ?? []) + [key.basis], resourceFingerprint: permit?.resourceFingerprint)
         return view
     }
 }

@@ -43,7 +43,8 @@ extension Call {
     /// The secret, which must exist.
     package func require(_ target: SecretTarget, withDeprecated: Bool = false) throws(APIError) -> Reply<SecretRecord> {
         let address = try address(target)
-        return try withAPIErrors { () throws(StateFailure) in try state.require(address, withDeprecated: withDeprecated) }
+        return try withAPIErrors { () throws(StateFailure) in try state.require(address, withDeprecated: withDeprecated)
+        }
     }
 
     /// Returns this call once `LastAccessedDate` is up to date for its secret, or for all secrets if it names none. A

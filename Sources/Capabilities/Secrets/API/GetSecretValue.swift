@@ -24,7 +24,9 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         }
     }
 
-    package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? { input.selector.condition(key) }
+    package static func condition(_ key: ConditionKey, of input: Input) -> ContextValue? {
+        input.selector.condition(key)
+    }
 
     package static func key(of input: Input, _ call: Call) -> ResourceKey? { call.secret.address?.key.resource }
 
@@ -32,7 +34,8 @@ package enum GetSecretValue: ReadOperation, SecretIDOperation {
         try call.open(call.secret, id: input.secretID, input.selector, rights) { stored, value, material in
             let name = stored.arn.name.rawValue
             let context = stored.context
-            var json = JSONWriter(capacity: answerByteCountHint(name: name, valueByteCount: value.plaintextByteCountMax))
+            var json = JSONWriter(
+                capacity: answerByteCountHint(name: name, valueByteCount: value.plaintextByteCountMax))
             json.beginObject()
             json.beginValue(arn: context.arn, name: name, versionID: context.versionID, stored.kind)
             try call.store.valueCipher.write(value, for: context, under: material, to: &json)
@@ -88,14 +91,17 @@ extension SecretValueOutput {
     package init(_ value: DecryptedValue) {
         let stored = value.stored
         self.init(
-            arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue, kind: stored.kind, value: value.bytes,
+            arn: stored.arn.description, name: stored.arn.name.rawValue, versionID: stored.versionID.rawValue,
+            kind: stored.kind, value: value.bytes,
             labels: stored.labels, createdAt: stored.createdAt)
     }
 }
 
 /// Estimates the response size: enough for the value in base64, or for text in which one character in three needs an
 /// escape. Anything larger makes the buffer grow once.
-private func answerByteCountHint(name: String, valueByteCount: Int) -> Int { 328 + 2 * name.utf8.count + valueByteCount / 3 * 4 }
+private func answerByteCountHint(name: String, valueByteCount: Int) -> Int {
+    328 + 2 * name.utf8.count + valueByteCount / 3 * 4
+}
 
 extension JSONWriter {
     /// Writes the members that precede the value, and the name of the value's member.

@@ -8,7 +8,8 @@ extension KeyUse {
     package init(secret: SecretARN, version: VersionID, alias: String? = nil) {
         let secretsManager = ViaService("secretsmanager", in: secret.region) {
             EncryptionContext([
-                Tag(key: TagKey("SecretARN"), value: secret.description), Tag(key: TagKey("SecretVersionId"), value: version.rawValue),
+                Tag(key: TagKey("SecretARN"), value: secret.description),
+                Tag(key: TagKey("SecretVersionId"), value: version.rawValue),
             ])
         }
         self.init(through: secretsManager, alias: alias)

@@ -38,7 +38,8 @@ package final class SecretFacts: ResourceAttributes, Sendable {
     }
 
     private init(
-        arn: String, account: AccountID, region: String, type: String?, tags: [Tag], policy: Policy?, rotationFunction: String?
+        arn: String, account: AccountID, region: String, type: String?, tags: [Tag], policy: Policy?,
+        rotationFunction: String?
     ) {
         self.rotationFunction = rotationFunction
         guard let name = ResourceName(arn: arn) else { preconditionFailure("a secret's ARN is always valid") }
@@ -66,12 +67,16 @@ package final class SecretFacts: ResourceAttributes, Sendable {
     private func values(ofTag name: String) -> [String]? {
         tagValues.withLock { values in
             // Hashing a key with combining marks is costly, so each key is hashed once.
-            if values == nil { values = Dictionary(tags.map { ($0.key.rawValue.lowercased(), [$0.value]) }, uniquingKeysWith: +) }
+            if values == nil {
+                values = Dictionary(tags.map { ($0.key.rawValue.lowercased(), [$0.value]) }, uniquingKeysWith: +)
+            }
             return values?[name]
         }
     }
 }
 
 extension IdentityDirectory {
-    package func facts(of secret: SecretProtection) -> SecretFacts { SecretFacts(secret, secret.policy.flatMap(resourcePolicy)) }
+    package func facts(of secret: SecretProtection) -> SecretFacts {
+        SecretFacts(secret, secret.policy.flatMap(resourcePolicy))
+    }
 }

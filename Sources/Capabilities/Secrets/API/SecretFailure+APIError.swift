@@ -17,7 +17,8 @@ extension SecretFailure: APIRefusal {
         case .currentLabelNotRemovable:
             APIError(
                 .invalidParameter,
-                "You can only move staging label AWSCURRENT to a different secret version. It can't be completely removed.")
+                "You can only move staging label AWSCURRENT to a different secret version. It can't be completely removed."
+            )
         case .removeFromVersionRequired(let label, let holder):
             APIError(
                 .invalidParameter,
@@ -32,7 +33,8 @@ extension SecretFailure: APIRefusal {
         // AWS's text is not known (behaviour 2.5).
         case .tooManyVersions:
             APIError(.limitExceeded, "You've exceeded the number of versions that a secret can have.")
-        case .tooManyLabels: APIError(.limitExceeded, "You exceeded the maximum number of staging labels allowed on a secret.")
+        case .tooManyLabels:
+            APIError(.limitExceeded, "You exceeded the maximum number of staging labels allowed on a secret.")
         case .tooManyTags: APIError(.invalidRequest, "The request included too many tags.")
         }
     }

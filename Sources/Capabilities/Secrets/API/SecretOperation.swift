@@ -27,5 +27,7 @@ extension SecretIDOperation {
 extension SecretOperation {
     package static var cost: CostClass { .light }
 
-    package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> { try run(input, on: call.secret, call) }
+    package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<Output> {
+        try run(input, on: call.secret, call)
+    }
 }

@@ -11,17 +11,22 @@ package struct SecretPage: Sendable {
 
 extension Call {
     package func list(
-        _ query: ListQuery, token: String?, _ scope: PageTokens.Scope, where isWanted: @escaping @Sendable (SecretRecord) -> Bool
+        _ query: ListQuery, token: String?, _ scope: PageTokens.Scope,
+        where isWanted: @escaping @Sendable (SecretRecord) -> Bool
     ) throws(APIError) -> Reply<SecretPage> {
         var query = query
         if let token {
-            guard let cursor = ListCursor(try services.pageTokens.cursor(in: token, scope, now: now)) else { throw .invalidNextToken }
+            guard let cursor = ListCursor(try services.pageTokens.cursor(in: token, scope, now: now)) else {
+                throw .invalidNextToken
+            }
             query.cursor = cursor
         }
         return try withAPIErrors { () throws(StateFailure) in
             try state.list(query, where: isWanted)
         }.map { page in
-            SecretPage(records: page.records, nextToken: page.next.map { services.pageTokens.token(cursor: $0.bytes, scope, now: now) })
+            SecretPage(
+                records: page.records,
+                nextToken: page.next.map { services.pageTokens.token(cursor: $0.bytes, scope, now: now) })
         }
     }
 }

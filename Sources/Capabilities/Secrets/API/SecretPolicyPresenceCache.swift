@@ -11,9 +11,10 @@ final class SecretPolicyPresenceCache: Component {
     private let applier: Applier
     private let cached = PerThread<(exist: Bool, policyIndex: UInt64)?>(nil)
 
-    init(store: StateStore, applier: Applier) { 
-    self.store = store
-    self.applier = applier }
+    init(store: StateStore, applier: Applier) {
+        self.store = store
+        self.applier = applier
+    }
 
     var mayExist: Bool {
         let index = applier.policyIndex

@@ -20,13 +20,17 @@ extension Resource {
 
 extension Service {
     /// The ``Service/components`` of a service that touches secrets.
-    package static let secretComponents: [any Component.Type] = [AccessRecorder.self, KMSKeyCache.self, SecretPolicyPresenceCache.self]
+    package static let secretComponents: [any Component.Type] = [
+        AccessRecorder.self, KMSKeyCache.self, SecretPolicyPresenceCache.self,
+    ]
 }
 
 extension Call {
     /// The secret that the call targets. Traps if the call's resource is not a secret.
     var secret: SecretTarget {
-        guard let secret = resource.as(SecretResource.self) else { preconditionFailure("the call touches the secret that its input names") }
+        guard let secret = resource.as(SecretResource.self) else {
+            preconditionFailure("the call touches the secret that its input names")
+        }
         return secret.target
     }
 
@@ -35,9 +39,11 @@ extension Call {
     /// - Returns: The resource, as the lookup found it.
     @discardableResult
     func authorizeSecret(
-        about found: SecretProtection?, at address: SecretAddress, id: String, by require: (Resource) throws(APIError) -> Void
+        about found: SecretProtection?, at address: SecretAddress, id: String,
+        by require: (Resource) throws(APIError) -> Void
     ) throws(APIError) -> Resource {
-        let target: SecretTarget = found.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
+        let target: SecretTarget =
+            found.map { .local(SecretAddress(key: address.key, suffix: $0.arn.suffix)) } ?? .missing(address)
         let resource = Resource.secret(target, id: id, facts: found.map { services.identities.facts(of: $0) })
         do throws(APIError) { try require(resource) } catch {
             // A caller who would also be denied if the secret did not exist gets that denial, which hides the secret's
@@ -55,10 +61,11 @@ final class SecretResource: CapabilityResource {
     let facts: SecretFacts?
     private let id: String
 
-    init(_ target: SecretTarget, id: String, facts: SecretFacts?) { 
-    self.target = target
-    self.id = id
-    self.facts = facts }
+    init(_ target: SecretTarget, id: String, facts: SecretFacts?) {
+        self.target = target
+        self.id = id
+        self.facts = facts
+    }
 
     func canRestrictRoot(_ call: Call) -> Bool {
         guard case .local(let address) = target else { return false }
@@ -76,16 +83,23 @@ final class SecretResource: CapabilityResource {
         if !claim.isReadOnly, address.key.account != call.account {
             // A lagging node may not know the owning account yet, and the permit must include it.
             if claim.isOptimistic { throw .accessChanged }
-            if let owner = try directory.current(address.key.account) { call.state.permit?.accounts.append(owner.basis) }
+            if let owner = try directory.current(address.key.account) {
+                call.state.permit?.accounts.append(owner.basis)
+            }
         }
         return try call.withAPIErrors { [call] () throws(StateFailure) -> Reply<SecretProtection?> in
-            if claim.isOptimistic { return .now(try call.state.cluster.query { store in try store.protection(of: address) }) }
+            if claim.isOptimistic {
+                return .now(try call.state.cluster.query { store in try store.protection(of: address) })
+            }
             return try call.state.read(address.key) { store in try store.protection(of: address) }
         }.map { [call, id] found throws(APIError) in
             var call = call
             if !claim.isReadOnly { call.state.permit?.resourceFingerprint = found?.fingerprint }
             // Only the secret's resource policy can restrict its account's root, so without one no permit is needed.
-            if call.principal.hasRootKey, !claim.isOptimistic, address.key.account == call.account, found?.policy == nil { call.state.permit = nil }
+            if call.principal.hasRootKey, !claim.isOptimistic, address.key.account == call.account, found?.policy == nil
+            {
+                call.state.permit = nil
+            }
             let resource = try call.authorizeSecret(about: found, at: address, id: id) { resource throws(APIError) in
                 try claim.require(of: rights, on: resource, call)
             }
@@ -95,11 +109,15 @@ final class SecretResource: CapabilityResource {
     }
 
     /// A secret without facts is authorized as if it did not exist, so that a denial does not reveal whether it does.
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
+    {
         let facts = facts ?? target.address.map { SecretFacts(missing: $0, in: call.services.scope) }
-        guard let name = facts?.name ?? ResourceName(missingSecret: id, in: call.principal.account, call.services.scope) else { throw .invalidName }
+        guard let name = facts?.name ?? ResourceName(missingSecret: id, in: call.principal.account, call.services.scope)
+        else { throw .invalidName }
         return ResourceDescription(
-            name: name, displayName: id, policy: facts?.policy, facts: facts, conditions: try call.addingKeyARN(to: input, of: facts))
+            name: name, displayName: id, policy: facts?.policy, facts: facts,
+            conditions: try call.addingKeyARN(to: input, of: facts))
     }
 
     func isLockoutExemption(_ action: Action, of principal: Principal, _ name: ResourceName) -> Bool {
@@ -113,7 +131,9 @@ final class SecretResource: CapabilityResource {
     /// secret that was requested by name.
     func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
         guard !fields.has(.secret), let address = target.address else { return }
-        if let found = try? store?.reference(at: address) { return fields.add(secret: scope.arn(account: address.key.account, found)) }
+        if let found = try? store?.reference(at: address) {
+            return fields.add(secret: scope.arn(account: address.key.account, found))
+        }
         fields.add(requested: address, in: scope)
     }
 }
@@ -131,8 +151,12 @@ private final class NewSecretResource: CapabilityResource {
         return .now(call)
     }
 
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription {
-        guard let arn = ResourceName(newSecret: name, in: call.principal.account, call.services.scope) else { throw .invalidName }
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
+    {
+        guard let arn = ResourceName(newSecret: name, in: call.principal.account, call.services.scope) else {
+            throw .invalidName
+        }
         return ResourceDescription(name: arn, displayName: name, conditions: try call.addingKeyARN(to: input, of: nil))
     }
 
@@ -147,7 +171,9 @@ private final class NewSecretResource: CapabilityResource {
 
 extension Call {
     /// If the input names a KMS key, also exposes that key's ARN as a condition key.
-    fileprivate func addingKeyARN(to input: @escaping ConditionValues, of secret: SecretFacts?) throws(APIError) -> ConditionValues {
+    fileprivate func addingKeyARN(to input: @escaping ConditionValues, of secret: SecretFacts?) throws(APIError)
+        -> ConditionValues
+    {
         guard case .text(let id)? = input(.known(.kmsKeyID)) else { return input }
         let arn = try keyARN(named: id, for: secret)
         return { key in key == .known(.kmsKeyARN) ? .text(arn) : input(key) }
@@ -157,9 +183,13 @@ extension Call {
 extension Authorizer {
     /// Prevents a deny-all policy from locking everyone out permanently: the account's root can always read, replace
     /// and delete the policy.
-    package static func isLockoutExemption(_ action: Action, of principal: Principal, _ resource: ResourceName) -> Bool {
-        (principal.kind == .root || principal.isRoot && principal.session?.isConsoleSession == true) && resource.account == principal.account
-            && ["GetResourcePolicy", "PutResourcePolicy", "DeleteResourcePolicy"].contains { action.name == "secretsmanager:\($0)" }
+    package static func isLockoutExemption(_ action: Action, of principal: Principal, _ resource: ResourceName) -> Bool
+    {
+        (principal.kind == .root || principal.isRoot && principal.session?.isConsoleSession == true)
+            && resource.account == principal.account
+            && ["GetResourcePolicy", "PutResourcePolicy", "DeleteResourcePolicy"].contains {
+                action.name == "secretsmanager:\($0)"
+            }
     }
 }
 
@@ -169,7 +199,9 @@ extension ResourceName {
     static let unknownSuffix = "??????"
 
     /// Names a secret that cannot be in this cluster, from the name or ARN that the caller gave.
-    init?(missingSecret id: String, in account: String, _ scope: ARNScope) { self.init(arn: scope.arn(ofSecret: id, in: account)) }
+    init?(missingSecret id: String, in account: String, _ scope: ARNScope) {
+        self.init(arn: scope.arn(ofSecret: id, in: account))
+    }
 
     /// Names a secret that is about to be created. AWS matches its ARN with a suffix (`NAME-*`); stored policies also
     /// name it without one (`NAME`).

@@ -29,7 +29,8 @@ package struct SecretValueInput: Sendable {
 ///
 /// The token is required even for a call without a value: AWS's documentation says that raw requests must always send
 /// it, and SDKs always do.
-package func requireToken(_ token: String?, orElse code: APIError.Code = .invalidRequest) throws(APIError) -> VersionID {
+package func requireToken(_ token: String?, orElse code: APIError.Code = .invalidRequest) throws(APIError) -> VersionID
+{
     guard let token else { throw .missingToken(code) }
     return VersionID(token)
 }

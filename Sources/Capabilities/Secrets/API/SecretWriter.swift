@@ -26,7 +26,8 @@ package struct SecretWriter: Sendable {
 
     /// Encrypts the value, and proposes a command that carries the new version: see ``AccountView/change(_:known:_:)``.
     package func write(
-        _ value: (kind: ValueKind, bytes: SecretBytes), _ call: Call, _ command: @escaping @Sendable (SecretReference, NewVersion) -> Command
+        _ value: (kind: ValueKind, bytes: SecretBytes), _ call: Call,
+        _ command: @escaping @Sendable (SecretReference, NewVersion) -> Command
     ) throws(APIError) -> Reply<Outcome> {
         let store = call.store
         let now = call.now
@@ -34,7 +35,10 @@ package struct SecretWriter: Sendable {
         return try call.withAPIErrors { () throws(StateFailure) in
             try call.state.relying(on: encryption?.key).change(address, known: secret) { secret in
                 let arn = store.scope.arn(account: address.key.account, secret)
-                return command(secret, store.valueCipher.newVersion(version, value, of: arn, at: now, under: encryption?.material, by: author))
+                return command(
+                    secret,
+                    store.valueCipher.newVersion(
+                        version, value, of: arn, at: now, under: encryption?.material, by: author))
             }
         }
     }
@@ -51,7 +55,9 @@ extension Call {
             return .now(writer)
         }
         return try current().flatMap { call throws(APIError) in
-            try call.requireLive(target).map { record throws(APIError) in try SecretWriter(of: record, at: address, version: version, call) }
+            try call.requireLive(target).map { record throws(APIError) in
+                try SecretWriter(of: record, at: address, version: version, call)
+            }
         }
     }
 }

@@ -14,20 +14,24 @@ extension Call {
     package func readable(_ secret: ChangedSecret, by rights: CallerRights) throws(APIError) -> ChangedSecret? {
         let arn = secret.arn
         let address = SecretAddress(key: SecretKey(account: arn.account, name: arn.name), suffix: arn.suffix)
-        let resource = Resource.secret(.local(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
+        let resource = Resource.secret(
+            .local(address), id: arn.description, facts: services.identities.facts(of: secret.protection))
         func mayRead(_ selector: VersionSelector) throws(APIError) -> Bool {
             try AccessCheck(self, rights, on: resource) { selector.condition($0) }.isAllowed(.getSecretValue)
         }
         guard !secret.versions.isEmpty else {
             guard mayUseDefaultKey(of: secret) else { return nil }
-            for selector in [VersionSelector(), VersionSelector(label: .current)] where try mayRead(selector) { return secret }
+            for selector in [VersionSelector(), VersionSelector(label: .current)] where try mayRead(selector) {
+                return secret
+            }
             return nil
         }
         var filtered = secret
         filtered.versions = []
         for version in secret.versions {
             let current = version.labels.contains(.current) ? [VersionSelector()] : []
-            let selectors = current + version.labels.map { VersionSelector(label: $0) } + [VersionSelector(id: version.id)]
+            let selectors =
+                current + version.labels.map { VersionSelector(label: $0) } + [VersionSelector(id: version.id)]
             for selector in selectors where try mayRead(selector) {
                 if try mayDecrypt(version, of: secret, by: rights) { filtered.versions.append(version) }
                 break
@@ -37,10 +41,15 @@ extension Call {
     }
 
     /// Checks permissions only, not the key's state: a disabled key may be enabled again.
-    private func mayDecrypt(_ version: ChangedSecret.Version, of secret: ChangedSecret, by rights: CallerRights) throws(APIError) -> Bool {
-        guard let generation = KeyGeneration(reference: version.keyReference) else { return mayUseDefaultKey(of: secret) }
+    private func mayDecrypt(_ version: ChangedSecret.Version, of secret: ChangedSecret, by rights: CallerRights)
+        throws(APIError) -> Bool
+    {
+        guard let generation = KeyGeneration(reference: version.keyReference) else {
+            return mayUseDefaultKey(of: secret)
+        }
         guard let key = try services.keys.key(.key(generation.key)) else { return false }
-        return try KeyCheck(self, rights, key, KeyUse(secret: secret.arn, version: version.id)).decide(.decrypt).isAllowed
+        return try KeyCheck(self, rights, key, KeyUse(secret: secret.arn, version: version.id)).decide(.decrypt)
+            .isAllowed
     }
 
     private func mayUseDefaultKey(of secret: ChangedSecret) -> Bool {

@@ -40,11 +40,13 @@ extension StateStore {
         }
         return ChangedSecret(
             index: record.changeIndex, changedAt: record.changedAt, isDeleted: record.deletion != nil,
-            protection: try protection(of: record, in: txn), defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID, versions: versions)
+            protection: try protection(of: record, in: txn), defaultKeyName: record.hasOwnKey ? nil : record.kmsKeyID,
+            versions: versions)
     }
 }
 
-/// The row of a removed secret: `format | index | time | ARN | primary region | type | tags | policy | function | default key | versions`.
+/// The row of a removed secret: `format | index | time | ARN | primary region | type | tags | policy | function |
+/// default key | versions`.
 extension ChangedSecret {
     private static let format: UInt8 = 1
 
@@ -56,7 +58,9 @@ extension ChangedSecret {
         writer.write(protection.primaryRegion)
         writer.write(optional: protection.type) { $0.write($1) }
         writer.write(list: protection.tags) { $0.write($1) }
-        for text in [protection.policy, protection.rotationFunction, defaultKeyName] { writer.write(optional: text) { $0.write($1) } }
+        for text in [protection.policy, protection.rotationFunction, defaultKeyName] {
+            writer.write(optional: text) { $0.write($1) }
+        }
         writer.write(list: versions) {
             $0.write($1.id)
             $0.write(list: $1.labels) { $0.write($1) }
@@ -72,7 +76,9 @@ extension ChangedSecret {
             let protection = SecretProtection(
                 arn: try reader.arn(), primaryRegion: try reader.text(max: StateLimits.regionBytesMax),
                 type: try reader.optionalText(max: StateLimits.typeBytesMax),
-                tags: try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() },
+                tags: try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in
+                    try reader.tag()
+                },
                 policy: try reader.optionalText(max: .max), rotationFunction: try reader.optionalText(max: .max))
             return ChangedSecret(
                 index: index, changedAt: time, isDeleted: true, protection: protection,

@@ -15,7 +15,8 @@ package struct WatchedSecrets: WatchedResources {
     /// - Parameter prefixes: Name prefixes within `account`.
     package init(_ addresses: [SecretAddress], prefixes: [String], in account: AccountID) {
         let prefixes = prefixes.map { ResourceKey(account: account, name: $0) }
-        let anySuffix = ResourceFilter(names: addresses.filter { $0.suffix == nil }.map(\.key.resource), prefixes: prefixes)
+        let anySuffix = ResourceFilter(
+            names: addresses.filter { $0.suffix == nil }.map(\.key.resource), prefixes: prefixes)
         var suffixes: [ResourceKey: Set<ARNSuffix>] = [:]
         for address in addresses where !anySuffix.matches(address.key.resource) {
             if let suffix = address.suffix { suffixes[address.key.resource, default: []].insert(suffix) }
@@ -28,8 +29,12 @@ package struct WatchedSecrets: WatchedResources {
         SecretName(resource.name).map { StateKeys.secret(SecretKey(account: resource.account, name: $0)).array }
     }
 
-    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws -> [[UInt8]] {
-        guard let reach, let account = prefixes.first?.account else { return prefixes.map(StateKeys.secrets(startingWith:)) }
+    package static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore)
+        throws -> [[UInt8]]
+    {
+        guard let reach, let account = prefixes.first?.account else {
+            return prefixes.map(StateKeys.secrets(startingWith:))
+        }
         let query = NameQuery(account: account, prefix: prefixes.count == 1 ? prefixes[0].name : "", text: "")
         let readable = try store.nameRanges(for: query, reach: reach).prefixes
         return prefixes.flatMap { NameRanges(readable, under: Array($0.name.utf8)).prefixes }.map {
@@ -40,7 +45,9 @@ package struct WatchedSecrets: WatchedResources {
     /// The memory used by the suffixes. ``ResourceFilter/byteCount`` accounts for the rest.
     package var suffixByteCount: Int { suffixes.values.reduce(0) { $0 + 192 + 48 * $1.count } }
 
-    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> ChangedSecret? {
+    package static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> ChangedSecret?
+    {
         guard let record = try store.record(row: key, in: txn) else { return nil }
         return try store.changedSecret(record, in: txn)
     }
@@ -80,10 +87,14 @@ extension Transition {
         try recordRemoval(removed: removed, number: record.number, in: &txn)
     }
 
-    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws { try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn) }
+    mutating func forgetExpiredRemovals(in txn: inout WriteTransaction) throws {
+        try pruneExpiredRemovals(of: ChangedSecret.self, in: &txn)
+    }
 }
 
 extension CallerRights {
     /// The resource prefixes under which the caller's own policies may allow reading secrets; nil if unrestricted.
-    package var readableSecretPrefixes: Set<[UInt8]>? { caller.kind == .root ? nil : policies.allowedResourcePrefixes(of: .getSecretValue) }
+    package var readableSecretPrefixes: Set<[UInt8]>? {
+        caller.kind == .root ? nil : policies.allowedResourcePrefixes(of: .getSecretValue)
+    }
 }

@@ -13,7 +13,8 @@ struct CertificateValidity {
         guard var certificate = outer.read(.sequence), var fields = certificate.read(.sequence) else { return nil }
         _ = fields.read(.version)
         // Skips the serial number, the signature algorithm and the issuer.
-        guard fields.read(.integer) != nil, fields.read(.sequence) != nil, fields.read(.sequence) != nil, var validity = fields.read(.sequence),
+        guard fields.read(.integer) != nil, fields.read(.sequence) != nil, fields.read(.sequence) != nil,
+            var validity = fields.read(.sequence),
             let notBefore = validity.readTime(), let notAfter = validity.readTime()
         else { return nil }
         self.notBefore = notBefore
@@ -85,7 +86,9 @@ struct DateFields {
     /// invalid date or time.
     func secondsSince1970(addingYears years: Int = 0) -> Int64? {
         let all = numbers + [0, 0, 0]
-        guard let date = CivilDate(year: all[0] + years, month: all[1], day: all[2]), all[3] < 24, all[4] < 60, all[5] <= 60 else { return nil }
+        guard let date = CivilDate(year: all[0] + years, month: all[1], day: all[2]), all[3] < 24, all[4] < 60,
+            all[5] <= 60
+        else { return nil }
         return date.daysSince1970 * 86_400 + Int64(all[3] * 3_600 + all[4] * 60 + all[5])
     }
 }

@@ -18,7 +18,11 @@ extension Expiry {
     /// - Parameter time: When the value is written. Used as the start of a token that specifies none.
     init?(of value: SecretBytes, writtenAt time: Timestamp) {
         // Fast path: nearly every write returns here, without allocating.
-        guard value.withUnsafeBytes({ $0.find(Self.certificateBegin) != nil || $0.find(Self.tokenBegin, anchorOffset: 2) != nil }) else { return nil }
+        guard
+            value.withUnsafeBytes({
+                $0.find(Self.certificateBegin) != nil || $0.find(Self.tokenBegin, anchorOffset: 2) != nil
+            })
+        else { return nil }
         let json = (try? JSONReader.readSecret(value.bytes)) ?? .secret(value)
         guard let earliest = Self.all(in: json, writtenAt: time).min(by: { $0.end < $1.end }) else { return nil }
         self = earliest
@@ -27,7 +31,10 @@ extension Expiry {
     /// The recursion is bounded, since the JSON reader limits the nesting depth.
     private static func all(in json: JSONValue, writtenAt time: Timestamp) -> [Expiry] {
         switch json {
-        case .secret(let text): text.withUnsafeBytes { text in tokenExpiry(text, writtenAt: time).map { [$0] } ?? certificateExpiries(in: text) }
+        case .secret(let text):
+            text.withUnsafeBytes { text in
+                tokenExpiry(text, writtenAt: time).map { [$0] } ?? certificateExpiries(in: text)
+            }
         case .array(let elements): elements.flatMap { all(in: $0, writtenAt: time) }
         case .object(let members): members.flatMap { all(in: $0.value, writtenAt: time) }
         case .null, .bool, .number, .string: []
@@ -80,18 +87,24 @@ extension Expiry {
 
     private static func json(_ part: Slice<UnsafeRawBufferPointer>) -> JSONValue? {
         var isValid = false
-        let text = SecretBytes(count: part.count * 3 / 4) { isValid = Base64URL.decode(UnsafeRawBufferPointer(rebasing: part), into: $0) }
+        let text = SecretBytes(count: part.count * 3 / 4) {
+            isValid = Base64URL.decode(UnsafeRawBufferPointer(rebasing: part), into: $0)
+        }
         return isValid ? try? JSONReader.readSecret(text.bytes) : nil
     }
 }
 
 extension Timestamp {
     /// Clamps any number, including infinity, to a time between 1970 and 9999.
-    fileprivate init(seconds: Double) { self.init(millisecondsSince1970: Int64(min(max(seconds * 1_000, 0), Double(Self.latestMilliseconds)))) }
+    fileprivate init(seconds: Double) {
+        self.init(millisecondsSince1970: Int64(min(max(seconds * 1_000, 0), Double(Self.latestMilliseconds))))
+    }
 }
 
 extension UInt8 {
-    fileprivate var isBlank: Bool { self == UInt8(ascii: " ") || (UInt8(ascii: "\t")...UInt8(ascii: "\r")).contains(self) }
+    fileprivate var isBlank: Bool {
+        self == UInt8(ascii: " ") || (UInt8(ascii: "\t")...UInt8(ascii: "\r")).contains(self)
+    }
 }
 
 extension StaticString {
@@ -108,7 +121,9 @@ extension UnsafeRawBufferPointer {
         let length = word.utf8CodeUnitCount
         let byte = Int32(word.utf8Start[anchorOffset])
         var start = 0
-        while start + length <= count, let hit = memchr(baseAddress + start + anchorOffset, byte, count - length - start + 1) {
+        while start + length <= count,
+            let hit = memchr(baseAddress + start + anchorOffset, byte, count - length - start + 1)
+        {
             start = UnsafeRawPointer(hit) - baseAddress - anchorOffset
             if memcmp(baseAddress + start, word.utf8Start, length) == 0 { return start..<start + length }
             start += 1

@@ -17,9 +17,10 @@ package struct Expiry: Equatable, Sendable {
         self.init(noticeFrom: end.adding(milliseconds: -min(third, Self.noticeMillisecondsMax)), end: end)
     }
 
-    fileprivate init(noticeFrom: Timestamp, end: Timestamp) { 
-    self.noticeFrom = noticeFrom
-    self.end = end }
+    fileprivate init(noticeFrom: Timestamp, end: Timestamp) {
+        self.noticeFrom = noticeFrom
+        self.end = end
+    }
 }
 
 extension ByteWriter {

@@ -23,19 +23,25 @@ struct ExpiryFindings {
 
     func all() throws -> [Finding] {
         try store.withIndex(ExpiryGroup.self) { index, txn in
-            let accounts = Set(index.entries.keys.map(\.account)).filter(scope.includes).sorted { $0.rawValue < $1.rawValue }
+            let accounts = Set(index.entries.keys.map(\.account)).filter(scope.includes).sorted {
+                $0.rawValue < $1.rawValue
+            }
             var findings: [Finding] = []
             for problem in [Problem.expired, .expiring, .invalidTag] {
                 var remaining = scope.listedTotalMax
                 for account in accounts {
-                    let (keys, count) = secrets(with: problem, of: account, in: index, limit: min(remaining, scope.listedMax))
+                    let (keys, count) = secrets(
+                        with: problem, of: account, in: index, limit: min(remaining, scope.listedMax))
                     remaining -= keys.count
                     for key in keys {
                         guard let record = try store.record(row: key, in: txn) else { continue }
-                        findings.append(finding(problem, of: record, primary: try store.primaryRegion(of: record, in: txn)))
+                        findings.append(
+                            finding(problem, of: record, primary: try store.primaryRegion(of: record, in: txn)))
                     }
                     guard count > keys.count else { continue }
-                    findings.append(finding(problem, owner: .account(account), subject: "", text: "", advice: "").overflow(count - keys.count))
+                    findings.append(
+                        finding(problem, owner: .account(account), subject: "", text: "", advice: "").overflow(
+                            count - keys.count))
                 }
             }
             return findings
@@ -43,7 +49,9 @@ struct ExpiryFindings {
     }
 
     /// Returns the keys of the most urgent secrets with that problem, and the total number of such secrets.
-    private func secrets(with problem: Problem, of account: AccountID, in index: Index, limit: Int) -> (keys: [[UInt8]], count: Int) {
+    private func secrets(with problem: Problem, of account: AccountID, in index: Index, limit: Int) -> (
+        keys: [[UInt8]], count: Int
+    ) {
         let byNotice = ExpiryGroup(account: account, kind: .byNotice)
         let byEnd = ExpiryGroup(account: account, kind: .byEnd)
         let expired = index.entries(of: byEnd, before: now)
@@ -70,10 +78,12 @@ struct ExpiryFindings {
         let arn = store.arn(of: record).description
         let owner = Finding.Owner.secret(record.account, arn: arn)
         let tag = ExpiryTag.key.rawValue
-        let setTag = AWSCommand.text("secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
+        let setTag = AWSCommand.text(
+            "secretsmanager", "tag-resource", "--secret-id", arn, "--tags", "Key=\(tag),Value=YYYY-MM-DD")
         let replicaAdvice = primary.map { "Change the primary of this replica, in the region \($0)." }
         guard problem != .invalidTag, let expiry = record.expiry else {
-            let text = "The tag \(tag) has no effect: its value is not a day (2030-12-31), a time (2030-12-31T12:00:00Z) or 'never'."
+            let text =
+                "The tag \(tag) has no effect: its value is not a day (2030-12-31), a time (2030-12-31T12:00:00Z) or 'never'."
             return finding(problem, owner: owner, subject: arn, text: text, advice: replicaAdvice ?? setTag)
         }
         let isByTag = if case .date = record.expiryTag { true } else { false }
@@ -81,17 +91,20 @@ struct ExpiryFindings {
         let cause = isByTag ? "By its tag \(tag), the secret" : "A certificate or token in the current value"
         let putValue = "conclave secret set \(arn.asShellWord) --file FILE"
         var found = finding(
-            problem, owner: owner, subject: arn, text: "\(cause) \(problem == .expired ? "expired" : "expires") at \(end).",
+            problem, owner: owner, subject: arn,
+            text: "\(cause) \(problem == .expired ? "expired" : "expires") at \(end).",
             advice: replicaAdvice ?? (isByTag ? "Renew the value, then: \(setTag)" : putValue),
             since: problem == .expired ? expiry.end : expiry.noticeFrom)
         found.expires = expiry.end
         return found
     }
 
-    private func finding(_ problem: Problem, owner: Finding.Owner, subject: String, text: String, advice: String, since: Timestamp? = nil) -> Finding
-    {
+    private func finding(
+        _ problem: Problem, owner: Finding.Owner, subject: String, text: String, advice: String, since: Timestamp? = nil
+    ) -> Finding {
         Finding(
-            problem.rawValue, problem == .expired ? .warning : .advice, subject: subject, owner: owner, text: text, advice: advice, since: since,
+            problem.rawValue, problem == .expired ? .warning : .advice, subject: subject, owner: owner, text: text,
+            advice: advice, since: since,
             isConfidential: true)
     }
 }

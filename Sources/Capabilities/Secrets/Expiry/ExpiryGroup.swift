@@ -16,8 +16,12 @@ struct ExpiryGroup: RowGroup {
     let account: AccountID
     let kind: Kind
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
-        guard let record = try store.record(row: key, in: txn) else { throw StoreError.corrupted(table: store.tables.dated.name) }
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
+        guard let record = try store.record(row: key, in: txn) else {
+            throw StoreError.corrupted(table: store.tables.dated.name)
+        }
         let expiry = record.expiry
         var groups: [Self: Timestamp] = [:]
         groups[Self(account: record.account, kind: .byNotice)] = expiry?.noticeFrom

@@ -10,7 +10,9 @@ extension Call {
     ///
     /// - Parameter cursor: The previous page's ``NameScan/next``; empty for the first page.
     package func search(_ query: NameQuery, from cursor: [UInt8]) throws(APIError) -> Reply<NameScan> {
-        try read { _ in () }.flatMap { _ throws(APIError) in try runToCompletion(Search(query: query, scan: NameScan(query, from: cursor))) }
+        try read { _ in () }.flatMap { _ throws(APIError) in
+            try runToCompletion(Search(query: query, scan: NameScan(query, from: cursor)))
+        }
     }
 
     private func runToCompletion(_ search: Search) throws(APIError) -> Reply<NameScan> {
@@ -43,12 +45,18 @@ private struct Search: Sendable {
 
     private mutating func step(in store: StateStore, _ call: Call, _ rights: CallerRights) throws {
         let reach = rights.caller.kind == .root ? [[]] : rights.policies.allowedResourcePrefixes(of: Self.action)
-        let current = if let ranges, ranges.reach == reach { ranges.ranges } else { try store.nameRanges(for: query, reach: reach) }
+        let current =
+            if let ranges, ranges.reach == reach { ranges.ranges } else {
+                try store.nameRanges(for: query, reach: reach)
+            }
         ranges = (reach, current)
         try scan.step(through: current, of: store) { secret in
             let facts = call.services.identities.facts(of: secret)
-            let address = SecretAddress(key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
-            let check = try AccessCheck(call, rights, on: .secret(.local(address), id: facts.arn, facts: facts)) { _ in nil }
+            let address = SecretAddress(
+                key: SecretKey(account: secret.arn.account, name: secret.arn.name), suffix: secret.arn.suffix)
+            let check = try AccessCheck(call, rights, on: .secret(.local(address), id: facts.arn, facts: facts)) { _ in
+                nil
+            }
             return try check.isAllowed(Self.action)
         }
     }
@@ -57,6 +65,8 @@ private struct Search: Sendable {
 extension NameScan {
     /// The approximate memory used by the records found.
     package var byteCount: Int {
-        records.lazy.flatMap { $0.tags ?? [] }.reduce(records.count * 4_096) { $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count }
+        records.lazy.flatMap { $0.tags ?? [] }.reduce(records.count * 4_096) {
+            $0 + $1.key.rawValue.utf8.count + $1.value.utf8.count
+        }
     }
 }

@@ -42,7 +42,8 @@ package struct NameQuery: Sendable {
     /// Whether the secret with this key in the name index could match, and so is worth decrypting. The key of a long
     /// name holds only the name's start.
     func mayMatch(key: UnsafeRawBufferPointer) -> Bool {
-        StateKeys.isHashed(name: key) ? key.starts(with: prefix.prefix(StateKeys.hashedNamePrefixByteCount)) : matches(key)
+        StateKeys.isHashed(name: key)
+            ? key.starts(with: prefix.prefix(StateKeys.hashedNamePrefixByteCount)) : matches(key)
     }
 
     /// Returns the folder, with its trailing slash, that is listed in place of the secret with this key; nil if the

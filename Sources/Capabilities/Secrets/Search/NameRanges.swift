@@ -15,7 +15,9 @@ struct NameRanges: Equatable, Sendable {
     /// Covers the names that start both with `prefix` and with one of `prefixes`.
     init(_ prefixes: [[UInt8]], under prefix: [UInt8]) {
         let common = prefixes.compactMap { $0.starts(with: prefix) ? $0 : prefix.starts(with: $0) ? prefix : nil }
-        for rangePrefix in common.map({ Array($0.prefix(StateKeys.hashedNamePrefixByteCount)) }).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+        for rangePrefix in common.map({ Array($0.prefix(StateKeys.hashedNamePrefixByteCount)) }).sorted(by: {
+            $0.lexicographicallyPrecedes($1)
+        }) {
             if let last = self.prefixes.last, rangePrefix.starts(with: last) { continue }
             self.prefixes.append(rangePrefix)
         }
@@ -27,7 +29,8 @@ struct NameRanges: Equatable, Sendable {
         guard literal.starts(with: arnResourcePrefix) else { return arnResourcePrefix.starts(with: literal) ? [] : nil }
         let rest = literal.dropFirst(arnResourcePrefix.count)
         // A hyphen near the end may be the start of the ARN's suffix.
-        let end = rest.suffix(suffixByteCount).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).last
+        let end = rest.suffix(suffixByteCount).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            .last
         return Array(rest[..<(end?.firstIndex(of: UInt8(ascii: "-")) ?? rest.endIndex)])
     }
 }
@@ -36,8 +39,12 @@ extension StateStore {
     /// - Parameter reach: See ``CallerPolicies/allowedResourcePrefixes(of:)``.
     func nameRanges(for query: NameQuery, reach: Set<[UInt8]>) throws -> NameRanges {
         let granted = reach.compactMap(NameRanges.namePrefix(ofNamesIn:))
-        let prefixes = granted.contains(where: query.prefix.starts(with:)) ? [[]] : granted + (try namesWithPolicies(matching: query))
-        return NameRanges(query.names?.filter { prefixes.contains(where: $0.starts(with:)) }.map(\.self) ?? prefixes, under: query.prefix)
+        let prefixes =
+            granted.contains(where: query.prefix.starts(with:))
+            ? [[]] : granted + (try namesWithPolicies(matching: query))
+        return NameRanges(
+            query.names?.filter { prefixes.contains(where: $0.starts(with:)) }.map(\.self) ?? prefixes,
+            under: query.prefix)
     }
 
     /// Returns the matching names of secrets that have a resource policy. Decrypts no record: policies are keyed by
@@ -58,7 +65,9 @@ extension StateStore {
             try tables.listing.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, value in
                 guard numbers.contains(number(endingKey: key)) else { return .continue }
                 ListKey.name(inValue: value).withUnsafeBytes { name in
-                    if query.mayMatch(key: name) { names.append(Array(name.prefix(StateKeys.hashedNamePrefixByteCount))) }
+                    if query.mayMatch(key: name) {
+                        names.append(Array(name.prefix(StateKeys.hashedNamePrefixByteCount)))
+                    }
                 }
                 return .continue
             }

@@ -38,13 +38,16 @@ package struct NameScan: Sendable {
     private var pageEnd: [UInt8]
 
     /// - Parameter cursor: The previous page's ``next``; empty for the first page.
-    init(_ query: NameQuery, from cursor: [UInt8]) { 
-    self.query = query
-    position = cursor
-    pageEnd = cursor }
+    init(_ query: NameQuery, from cursor: [UInt8]) {
+        self.query = query
+        position = cursor
+        pageEnd = cursor
+    }
 
     /// Continues the scan in its own read transaction, until the page is complete or the step's budget is spent.
-    mutating func step(through ranges: NameRanges, of store: StateStore, where isVisible: (SecretProtection) throws -> Bool) throws {
+    mutating func step(
+        through ranges: NameRanges, of store: StateStore, where isVisible: (SecretProtection) throws -> Bool
+    ) throws {
         remainingBudget = Self.stepCostMax
         try store.environment.read { txn in
             for range in ranges.prefixes {
@@ -62,19 +65,25 @@ package struct NameScan: Sendable {
     ///
     /// - Returns: The key at which to resume, or nil at the end of the range.
     private mutating func scan(
-        _ range: [UInt8], _ store: StateStore, _ txn: borrowing ReadTransaction, _ isVisible: (SecretProtection) throws -> Bool
+        _ range: [UInt8], _ store: StateStore, _ txn: borrowing ReadTransaction,
+        _ isVisible: (SecretProtection) throws -> Bool
     ) throws -> [UInt8]? {
         let index = ListKey.prefix(account: query.account, order: .name).array
         let prefix = index + range
         var resumeKey: [UInt8]?
-        try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, from: .at(index + position), in: txn) { key, value in
+        try store.tables.listing.raw.forEach(prefix: prefix.span.bytes, from: .at(index + position), in: txn) {
+            key, value in
             let name = key.extracting(index.count...)
             remainingBudget -= 1
-            if name.withUnsafeBytes(query.mayMatch), let record = try open(value, store, txn), try isVisible(store.protection(of: record, in: txn)) {
+            if name.withUnsafeBytes(query.mayMatch), let record = try open(value, store, txn),
+                try isVisible(store.protection(of: record, in: txn))
+            {
                 let (key, folder) = name.withUnsafeBytes { (Array($0), query.folder(ofKey: $0)) }
                 try add(record, key: key, in: folder, store, txn)
                 // One secret is enough to show that a folder exists.
-                if isDone || folder != nil && (query.folding == .folders || folders.last?.hasMore == true) { resumeKey = pageEnd }
+                if isDone || folder != nil && (query.folding == .folders || folders.last?.hasMore == true) {
+                    resumeKey = pageEnd
+                }
             }
             if resumeKey == nil, remainingBudget <= 0 { resumeKey = name.withUnsafeBytes { Array($0) + [0] } }
             return resumeKey == nil ? .continue : .stop
@@ -83,10 +92,16 @@ package struct NameScan: Sendable {
     }
 
     /// Loads the record of an index entry. Returns nil if the secret turns out not to match the query.
-    private mutating func open(_ value: RawSpan, _ store: StateStore, _ txn: borrowing ReadTransaction) throws -> SecretRecord? {
-        guard let entry = ListKey.decode(value: value) else { throw StoreError.corrupted(table: store.tables.listing.name) }
+    private mutating func open(_ value: RawSpan, _ store: StateStore, _ txn: borrowing ReadTransaction) throws
+        -> SecretRecord?
+    {
+        guard let entry = ListKey.decode(value: value) else {
+            throw StoreError.corrupted(table: store.tables.listing.name)
+        }
         guard query.includesScheduled || !entry.isScheduled else { return nil }
-        guard let record = try store.record(row: entry.secret, in: txn) else { throw StoreError.corrupted(table: store.tables.listing.name) }
+        guard let record = try store.record(row: entry.secret, in: txn) else {
+            throw StoreError.corrupted(table: store.tables.listing.name)
+        }
         openedCount += 1
         remainingBudget -= Self.recordCost
         return record.name.rawValue.utf8.span.withUnsafeBytes(query.matches) ? record : nil
@@ -97,8 +112,14 @@ package struct NameScan: Sendable {
     ) throws {
         if let folder, folders.last?.name.utf8.elementsEqual(folder) == true {
             let last = folders.count - 1
-            let countMax = previousFoldersSecretCount < query.folderCountLimits.laterFrom ? query.folderCountLimits.first : query.folderCountLimits.later
-            if folders[last].secretCount < countMax { folders[last].secretCount += 1 } else { folders[last].hasMore = true }
+            let countMax =
+                previousFoldersSecretCount < query.folderCountLimits.laterFrom
+                ? query.folderCountLimits.first : query.folderCountLimits.later
+            if folders[last].secretCount < countMax {
+                folders[last].secretCount += 1
+            } else {
+                folders[last].hasMore = true
+            }
         } else if records.count + folders.count == query.limit {
             next = pageEnd
             isDone = true
@@ -108,7 +129,9 @@ package struct NameScan: Sendable {
             pageEnd = folder.dropLast() + [UInt8(ascii: "/") + 1]
         } else {
             var record = found
-            for observer in store.secretObservers { try observer.attachVisibleState(&record, isListed: true, in: store, txn) }
+            for observer in store.secretObservers {
+                try observer.attachVisibleState(&record, isListed: true, in: store, txn)
+            }
             records.append(record)
             pageEnd = key + [0]
         }

@@ -45,7 +45,9 @@ extension AuditFields {
 
 extension Transition {
     /// Audits a system event: something that Secrets Manager did on its own.
-    package mutating func note(_ action: String, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil) {
+    package mutating func note(
+        _ action: String, on secret: SecretARN, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
+    ) {
         recordSystemEvent(action, of: "secretsmanager", details, error: error) { $0.add(secret: secret) }
     }
 }

@@ -31,7 +31,9 @@ extension Salvage {
 
     /// Visits the surviving secrets. Used by the salvage steps of capabilities that keep rows about secrets.
     package func updateSecrets(_ body: (SecretRecord, inout WriteTransaction) throws -> Void) throws {
-        try update(store.tables.secrets) { key, txn in if let record = try store.record(row: key, in: txn) { try body(record, &txn) } }
+        try update(store.tables.secrets) { key, txn in
+            if let record = try store.record(row: key, in: txn) { try body(record, &txn) }
+        }
     }
 
     /// Reports lost secrets. The listing index still has most of their names.
@@ -42,20 +44,26 @@ extension Salvage {
         var keys = lost.keys
         try store.environment.read { txn in
             try tables.listing.raw.forEach(in: txn) { _, value in
-                guard let key = ListKey.decode(value: value)?.secret, (9...RawTable.keyByteCountMax).contains(key.count) else { return .continue }
+                guard let key = ListKey.decode(value: value)?.secret, (9...RawTable.keyByteCountMax).contains(key.count)
+                else { return .continue }
                 if lost.mayInclude(key), try !tables.secrets.raw.contains(key.span.bytes, in: txn) { keys.insert(key) }
                 return .continue
             }
         }
-        for key in keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) { report("secret \(StateKeys.describe(key))", "is lost") }
-        if lost.keys.isEmpty, keys.isEmpty || !self.lost(tables.listing).isEmpty { report("secrets", "some of unknown names may be lost") }
+        for key in keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            report("secret \(StateKeys.describe(key))", "is lost")
+        }
+        if lost.keys.isEmpty, keys.isEmpty || !self.lost(tables.listing).isEmpty {
+            report("secrets", "some of unknown names may be lost")
+        }
     }
 
     /// Removes from a record the versions whose row or value is lost, reports them, and remembers the row numbers of
     /// the rest.
     ///
     /// - Returns: Whether the record has changed.
-    package func keepReadableVersions(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> Bool {
+    package func keepReadableVersions(of record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> Bool
+    {
         let original = record
         resourceNumbers.insert(record.number)
         record.versions = []
@@ -63,11 +71,15 @@ extension Salvage {
         switch original.others {
         case .inRecord(let versions):
             var kept: [DeprecatedVersion] = []
-            for version in versions where keep(other: .inRecord([version]), of: original, in: txn) { kept.append(version) }
+            for version in versions where keep(other: .inRecord([version]), of: original, in: txn) {
+                kept.append(version)
+            }
             record.others = .inRecord(kept)
         case .separateRows(let index):
             var kept: [VersionIndex.Entry] = []
-            for entry in index.entries where keep(other: .separateRows(VersionIndex([entry])), of: original, in: txn) { kept.append(entry) }
+            for entry in index.entries where keep(other: .separateRows(VersionIndex([entry])), of: original, in: txn) {
+                kept.append(entry)
+            }
             record.others = .separateRows(VersionIndex(kept))
         }
         return record != original
@@ -91,7 +103,9 @@ extension Salvage {
             report(store.arn(of: record).description, "the value of version \(version.id.rawValue)\(labels) is lost")
             return false
         }
-        if !hasKey, mayHaveLostKeys { report(store.arn(of: record).description, "a version is under a KMS key that is lost or deleted") }
+        if !hasKey, mayHaveLostKeys {
+            report(store.arn(of: record).description, "a version is under a KMS key that is lost or deleted")
+        }
         valueNumbers.formUnion([version.valueNumber, version.rowNumber].compactMap { $0 })
         return true
     }
@@ -101,12 +115,16 @@ extension Salvage {
         let sortKeys = SecretSortKeys(record)
         let value = ListKey.value(record)
         for order in SecretOrder.allCases {
-            try tables.listing.raw.put(ListKey.key(record, at: sortKeys, order: order).span.bytes, value.span.bytes, in: &txn)
+            try tables.listing.raw.put(
+                ListKey.key(record, at: sortKeys, order: order).span.bytes, value.span.bytes, in: &txn)
         }
         if let date = sortKeys.deletionDate {
-            try tables.deletions.raw.put(StateKeys.deletion(date: date, secret: record.number).span.bytes, key.span.bytes, in: &txn)
+            try tables.deletions.raw.put(
+                StateKeys.deletion(date: date, secret: record.number).span.bytes, key.span.bytes, in: &txn)
         }
-        if record.mayExpire { try tables.dated.raw.put(key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn) }
+        if record.mayExpire {
+            try tables.dated.raw.put(key.span.bytes, ShortBytes { $0.write(UInt8(1)) }.span.bytes, in: &txn)
+        }
     }
 
     private func lockIfPolicyIsLost(_ record: SecretRecord, in txn: inout WriteTransaction) throws {
@@ -120,6 +138,8 @@ extension Salvage {
             """
         try seal(Array(policy.utf8), in: table, key: key, &txn)
         let loss = lost(table).keys.contains(key) ? "its policy is lost" : "it may have had a policy that is lost"
-        report(store.arn(of: record).description, "\(loss), so only the account's root can use it until the root replaces or deletes the policy")
+        report(
+            store.arn(of: record).description,
+            "\(loss), so only the account's root can use it until the root replaces or deletes the policy")
     }
 }

@@ -10,7 +10,8 @@ package protocol SecretObserver: Sendable {
     // MARK: Before a change
 
     /// Attaches the ``SecretAnnex``es that the observer needs in the calls below.
-    func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction) throws
+    func attach(to record: inout SecretRecord, in transition: inout Transition, _ txn: borrowing WriteTransaction)
+        throws
 
     /// - Throws: ``StoreFailure`` if the mutation may not change the secret.
     func checkChange(of record: SecretRecord, in transition: Transition, _ txn: borrowing WriteTransaction) throws
@@ -21,7 +22,8 @@ package protocol SecretObserver: Sendable {
     /// Applies a label move that involves a version known only to the observer.
     ///
     /// - Returns: Nil, without changing anything, for any other move.
-    func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome?
+    func apply(_ move: UpdateSecretVersionStage, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+        -> Outcome?
 
     // MARK: After a change
 
@@ -29,7 +31,8 @@ package protocol SecretObserver: Sendable {
     func didChange(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
 
     /// Called when the secret was read for the first time on that day.
-    func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+    func wasRead(_ record: SecretRecord, on day: UTCDay, in transition: inout Transition, _ txn: inout WriteTransaction)
+        throws
 
     /// Called after the record was removed, and before its versions are.
     func didRemove(_ record: SecretRecord, in transition: inout Transition, _ txn: inout WriteTransaction) throws
@@ -43,14 +46,17 @@ package protocol SecretObserver: Sendable {
     /// Attaches the observer's client-visible state to the record.
     ///
     /// - Parameter isListed: True if the record is part of a list, and needs only what a list shows.
-    func attachVisibleState(_ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws
+    func attachVisibleState(
+        _ record: inout SecretRecord, isListed: Bool, in store: StateStore, _ txn: borrowing ReadTransaction) throws
 
     /// The secret's primary region, if the observer knows that it is not this region.
-    func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable) throws -> String?
+    func primaryRegion(of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable)
+        throws -> String?
 
     /// Adds the attributes from the observer's rows that policies can test.
     func addPolicyAttributes(
-        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore, _ txn: borrowing some Transaction & ~Copyable
+        _ protection: inout SecretProtection, of record: SecretRecord, in store: StateStore,
+        _ txn: borrowing some Transaction & ~Copyable
     ) throws
 
     /// Returns the secrets that only the observer still keeps, and that are due for deletion.

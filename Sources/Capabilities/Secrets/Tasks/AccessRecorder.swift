@@ -57,7 +57,8 @@ package final class AccessRecorder: Component {
     ///   - keyTerm: The term that mutations are sealed under: ``Keyring/currentTerm``.
     ///   - clock: The wall clock.
     package init(
-        log: any ReplicatedLog, keyTerm: UInt32, clock: @escaping @Sendable () -> Timestamp, whenVisible: @escaping VisibilityWait
+        log: any ReplicatedLog, keyTerm: UInt32, clock: @escaping @Sendable () -> Timestamp,
+        whenVisible: @escaping VisibilityWait
     ) {
         self.log = log
         self.keyTerm = keyTerm
@@ -68,11 +69,15 @@ package final class AccessRecorder: Component {
     /// Records that a value was read.
     package func record(_ value: StoredVersion, at time: Timestamp) {
         let day = time.day
-        if let secretDay = value.secretLastAccessedDay, let versionDay = value.versionLastAccessedDay, secretDay >= day, versionDay >= day {
+        if let secretDay = value.secretLastAccessedDay, let versionDay = value.versionLastAccessedDay, secretDay >= day,
+            versionDay >= day
+        {
             return
         }
         guard count.load(ordering: .relaxed) < Self.marksMax else { return }
-        let read = Read(secret: value.arn.secretKey, version: AccessMark(secret: value.arn.reference, version: value.versionID), day: day)
+        let read = Read(
+            secret: value.arn.secretKey, version: AccessMark(secret: value.arn.reference, version: value.versionID),
+            day: day)
         newReads.withLocal { reads in
             if reads.insert(read).inserted { count.add(1, ordering: .releasing) }
         }
@@ -85,7 +90,9 @@ package final class AccessRecorder: Component {
         for read in reads {
             let known = marks.days[read.secret]?[read.version]
             if known != nil { count.subtract(1, ordering: .relaxed) }
-            if known.map({ $0.day < read.day }) ?? true { marks.days[read.secret, default: [:]][read.version] = Mark(day: read.day) }
+            if known.map({ $0.day < read.day }) ?? true {
+                marks.days[read.secret, default: [:]][read.version] = Mark(day: read.day)
+            }
         }
     }
 
@@ -114,7 +121,8 @@ package final class AccessRecorder: Component {
         let batches = isEmpty ? [] : takeBatches()
         for batch in batches {
             let mutation = Mutation(
-                account: batch.account, at: clock(), keyTerm: keyTerm, command: .recordAccess(batch.marks, day: batch.day))
+                account: batch.account, at: clock(), keyTerm: keyTerm,
+                command: .recordAccess(batch.marks, day: batch.day))
             log.propose(mutation) { [self] result in
                 switch result {
                 case .success: whenVisible { [self] in setStage(batch, to: .visible) }

@@ -37,8 +37,8 @@ package struct DeletionSweeper: LeaderTask {
         }
     }
 
-    /// Drops expired tombstones. Purging a secret that is already gone makes `apply` drop the expired ``RemovalsHeader`` of
-    /// its account.
+    /// Drops expired tombstones. Purging a secret that is already gone makes `apply` drop the expired
+    /// ``RemovalsHeader`` of its account.
     func forgetRemovals(with state: StateHandle) async {
         let now = state.now
         do {

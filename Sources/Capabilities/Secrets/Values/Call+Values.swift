@@ -21,9 +21,12 @@ extension Call {
     package func key(ofSecret id: String) -> ResourceKey? { (try? target(id))?.address?.key.resource }
 
     /// Decrypts a value, if GetSecretValue would return it to the caller.
-    package func value(ofSecret id: String, _ selector: VersionSelector, _ rights: CallerRights) throws(APIError) -> DecryptedValue {
+    package func value(ofSecret id: String, _ selector: VersionSelector, _ rights: CallerRights) throws(APIError)
+        -> DecryptedValue
+    {
         try open(try target(id), id: id, selector, rights) { stored, value, material in
-            DecryptedValue(stored: stored, bytes: try store.valueCipher.plaintext(of: value, for: stored.context, under: material))
+            DecryptedValue(
+                stored: stored, bytes: try store.valueCipher.plaintext(of: value, for: stored.context, under: material))
         }
     }
 
@@ -50,7 +53,9 @@ extension Call {
             try services.state.query { store in
                 try store.withValue(at: address, selector, isForOwner: isOwner) { protection in
                     if isOwner, protection == nil { return true }
-                    do throws(APIError) { try authorizeSecret(about: protection, at: address, id: id, by: require) } catch { refusal = error }
+                    do throws(APIError) {
+                        try authorizeSecret(about: protection, at: address, id: id, by: require)
+                    } catch { refusal = error }
                     return refusal == nil
                 } then: { stored, value in
                     Result { () throws(APIError) in try read(stored) { try decrypt(stored, value, $0) } }
@@ -65,7 +70,9 @@ extension Call {
 
     /// Decrypts the value if the caller may use the version's KMS key. Records the read as an access date and in the
     /// call's audit record.
-    private func read<Output>(_ stored: StoredVersion, with decrypt: (KeyMaterial?) throws -> Output) throws(APIError) -> Output {
+    private func read<Output>(_ stored: StoredVersion, with decrypt: (KeyMaterial?) throws -> Output) throws(APIError)
+        -> Output
+    {
         let material = try material(of: stored)
         let output: Output
         do { output = try decrypt(material) } catch { throw reportDecryptionFailure(error) }
@@ -83,7 +90,11 @@ extension Call {
 
 extension Authorizer {
     /// Reads a value for any other operation, so that all reads are authorized like GetSecretValue.
-    package func value(ofSecret id: String, _ selector: VersionSelector, _ call: Call) throws(APIError) -> Reply<DecryptedValue> {
-        try read(try call.target(id).address?.key.resource, call) { call, rights throws(APIError) in try call.value(ofSecret: id, selector, rights) }
+    package func value(ofSecret id: String, _ selector: VersionSelector, _ call: Call) throws(APIError) -> Reply<
+        DecryptedValue
+    > {
+        try read(try call.target(id).address?.key.resource, call) { call, rights throws(APIError) in
+            try call.value(ofSecret: id, selector, rights)
+        }
     }
 }

@@ -19,7 +19,9 @@ extension SweepRule {
         rewrap: { row, transition, _ in
             let bytes = row.bytes
             let value = try ValueRow.value(decoding: bytes.span.bytes)
-            guard !transition.isWrappedUnderOldTerm(value.wrappedDataKey.span.bytes) else { throw StoreError.corrupted(table: row.table.name) }
+            guard !transition.isWrappedUnderOldTerm(value.wrappedDataKey.span.bytes) else {
+                throw StoreError.corrupted(table: row.table.name)
+            }
             return 0
         })
 }
@@ -34,8 +36,11 @@ extension Transition {
         let arn = arn(record).description
         var cost = record.versions.count * SweepCost.visitRow
         for version in record.versions {
-            guard let old = try store.encryptedValue(of: version, in: txn), isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes) else { continue }
-            try replaceValue(of: version, by: try store.valueCipher.rewrapped(old, of: version, arn: arn, term: keyTerm), in: &txn)
+            guard let old = try store.encryptedValue(of: version, in: txn),
+                isWrappedUnderOldTerm(old.wrappedDataKey.span.bytes)
+            else { continue }
+            try replaceValue(
+                of: version, by: try store.valueCipher.rewrapped(old, of: version, arn: arn, term: keyTerm), in: &txn)
             cost += SweepCost.rewrapKey - SweepCost.visitRow + old.ciphertext.count / SweepCost.bytesPerUnit
         }
         return cost

@@ -23,9 +23,10 @@ package struct ValueCipher: Sendable {
 
     /// - Parameter level: The feature level of the cluster that receives the new versions. Called only for a value that
     ///   has an ``Expiry`` or an author.
-    package init(_ keyring: Keyring, level: @escaping @Sendable () -> FeatureLevel) { 
-    self.keyring = keyring
-    self.level = level }
+    package init(_ keyring: Keyring, level: @escaping @Sendable () -> FeatureLevel) {
+        self.keyring = keyring
+        self.level = level
+    }
 
     // MARK: Encrypting
 
@@ -44,7 +45,8 @@ package struct ValueCipher: Sendable {
         return NewVersion(
             id: id, kind: value.kind, value: keyring.encrypt(value.bytes, for: context, under: material),
             fingerprint: keyring.fingerprint(
-                value.bytes, account: secret.account.description, name: secret.name.rawValue, versionID: id.rawValue, kind: value.kind),
+                value.bytes, account: secret.account.description, name: secret.name.rawValue, versionID: id.rawValue,
+                kind: value.kind),
             expiry: storesExpiryAndAuthor ? expiry : nil, author: storesExpiryAndAuthor ? author : nil)
     }
 
@@ -59,7 +61,9 @@ package struct ValueCipher: Sendable {
     // MARK: Decrypting
 
     /// Decrypts a value directly into a response: text as a string, binary data in base64.
-    func write(_ value: LentValue, for context: ValueContext, under material: KeyMaterial?, to json: inout JSONWriter) throws {
+    func write(_ value: LentValue, for context: ValueContext, under material: KeyMaterial?, to json: inout JSONWriter)
+        throws
+    {
         let count = value.plaintextByteCountMax
         func decrypt(into space: UnsafeMutableRawBufferPointer) throws -> Range<Int> {
             try keyring.decrypt(value, for: context, under: material, into: space)
@@ -71,7 +75,9 @@ package struct ValueCipher: Sendable {
     }
 
     /// Decrypts a value into a newly allocated buffer.
-    func plaintext(of value: LentValue, for context: ValueContext, under material: KeyMaterial?) throws(KeyringError) -> SecretBytes {
+    func plaintext(of value: LentValue, for context: ValueContext, under material: KeyMaterial?) throws(KeyringError)
+        -> SecretBytes
+    {
         try keyring.decrypt(value, for: context, under: material)
     }
 
@@ -82,22 +88,29 @@ package struct ValueCipher: Sendable {
 
     /// Decrypts a value that was read as part of a ``WholeSecret``.
     package func plaintext(
-        of value: EncryptedValue, version id: VersionID, kind: ValueKind, createdAt: Timestamp, in secret: SecretARN, under material: KeyMaterial?
+        of value: EncryptedValue, version id: VersionID, kind: ValueKind, createdAt: Timestamp, in secret: SecretARN,
+        under material: KeyMaterial?
     ) throws(KeyringError) -> SecretBytes {
-        try keyring.decrypt(value, for: ValueContext(arn: secret.description, id, kind, createdAt: createdAt), under: material)
+        try keyring.decrypt(
+            value, for: ValueContext(arn: secret.description, id, kind, createdAt: createdAt), under: material)
     }
 
     // MARK: Rewrapping
 
     /// Rewraps the value's data key under another KMS key, or under the default key. The value itself is not decrypted.
-    package func rewrapped(_ stored: StoredValue, from old: KeyMaterial?, to new: KeyMaterial?) throws(KeyringError) -> EncryptedValue {
+    package func rewrapped(_ stored: StoredValue, from old: KeyMaterial?, to new: KeyMaterial?) throws(KeyringError)
+        -> EncryptedValue
+    {
         try keyring.rewrap(stored.value, for: stored.version.context, from: old, to: new)
     }
 
     /// Rewraps the data key of a default-key value under the cluster keys of `term`. Produces the same bytes on every
     /// node, as `apply` requires.
-    func rewrapped(_ value: EncryptedValue, of version: SecretVersion, arn: String, term: UInt32) throws(KeyringError) -> EncryptedValue {
-        try keyring.rewrap(value, for: ValueContext(arn: arn, version.id, version.kind, createdAt: version.createdAt), term: term)
+    func rewrapped(_ value: EncryptedValue, of version: SecretVersion, arn: String, term: UInt32) throws(KeyringError)
+        -> EncryptedValue
+    {
+        try keyring.rewrap(
+            value, for: ValueContext(arn: arn, version.id, version.kind, createdAt: version.createdAt), term: term)
     }
 }
 

@@ -26,7 +26,8 @@ package struct WholeSecret: Sendable {
         let cipher = ValueCipher(keyring) { .newest }
         for (version, value, material) in values {
             let bytes = try cipher.plaintext(
-                of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn, under: material)
+                of: value, version: version.id, kind: version.kind, createdAt: version.createdAt, in: arn,
+                under: material)
             try body(version, bytes)
         }
     }
@@ -52,7 +53,9 @@ extension StateStore {
         var lostValues = 0
         try environment.read { txn in
             try tables.secrets.raw.forEach(in: txn) { key, _ in
-                guard let record = try record(row: key.array, in: txn) else { throw StoreError.corrupted(table: tables.secrets.name) }
+                guard let record = try record(row: key.array, in: txn) else {
+                    throw StoreError.corrupted(table: tables.secrets.name)
+                }
                 secrets += 1
                 do {
                     let secret = try loadWholeSecret(record, in: txn)
@@ -70,8 +73,12 @@ extension StateStore {
     /// Verifies that one value decrypts.
     ///
     /// - Returns: False if the value's KMS key does not exist.
-    func checkValue(of version: SecretVersion, in record: SecretRecord, _ txn: borrowing WriteTransaction) throws -> Bool {
-        guard let value = try encryptedValue(of: version, in: txn) else { throw StoreError.corrupted(table: tables.values.name) }
+    func checkValue(of version: SecretVersion, in record: SecretRecord, _ txn: borrowing WriteTransaction) throws
+        -> Bool
+    {
+        guard let value = try encryptedValue(of: version, in: txn) else {
+            throw StoreError.corrupted(table: tables.values.name)
+        }
         let generation = KeyGeneration(reference: value.keyReference)
         if let generation, try key(generation.key, in: txn) == nil { return false }
         _ = try valueCipher.plaintext(
@@ -84,14 +91,19 @@ extension StateStore {
         var record = found
         try loadVersions(into: &record, in: txn)
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
-        var whole = WholeSecret(record: record, arn: arn(of: record), policy: policy.map { String(decoding: $0, as: UTF8.self) })
+        var whole = WholeSecret(
+            record: record, arn: arn(of: record), policy: policy.map { String(decoding: $0, as: UTF8.self) })
         for version in record.versions {
-            guard let value = try encryptedValue(of: version, in: txn) else { throw StoreError.corrupted(table: tables.values.name) }
+            guard let value = try encryptedValue(of: version, in: txn) else {
+                throw StoreError.corrupted(table: tables.values.name)
+            }
             guard let generation = KeyGeneration(reference: value.keyReference) else {
                 whole.values.append((version, value, nil))
                 continue
             }
-            if try key(generation.key, in: txn) != nil { whole.values.append((version, value, try material(generation, in: txn))) }
+            if try key(generation.key, in: txn) != nil {
+                whole.values.append((version, value, try material(generation, in: txn)))
+            }
         }
         return whole
     }

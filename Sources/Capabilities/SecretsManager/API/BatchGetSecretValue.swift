@@ -70,7 +70,9 @@ enum BatchGetSecretValue: Operation {
     /// Each secret is authorized individually when it is read.
     static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
-    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { input.filters == nil ? [] : [RequiredPermission("secretsmanager:ListSecrets")] }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        input.filters == nil ? [] : [RequiredPermission("secretsmanager:ListSecrets")]
+    }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         try batch(input, call).flatMap { batch throws(APIError) in
@@ -95,7 +97,9 @@ enum BatchGetSecretValue: Operation {
             try check(ids, input)
             return try values(of: ids, nextToken: nil, call)
         }
-        guard ids.isEmpty else { throw APIError(.invalidParameter, "You can't specify a secret ID list and filters in the same request.") }
+        guard ids.isEmpty else {
+            throw APIError(.invalidParameter, "You can't specify a secret ID list and filters in the same request.")
+        }
         return try page(filters, input, call).flatMap { page throws(APIError) in
             // The listing has already passed the read barrier, which covers the values too.
             var call = call
@@ -106,16 +110,23 @@ enum BatchGetSecretValue: Operation {
 
     /// Validates a request that lists IDs. AWS's order of these checks is not known.
     private static func check(_ ids: [String], _ input: Input) throws(APIError) {
-        guard !ids.isEmpty else { throw APIError(.invalidParameter, "You must specify a list of Secret IDs or a filter value.") }
-        guard input.maxResults == nil else { throw APIError(.invalidParameter, "Max results can only be used with filters.") }
+        guard !ids.isEmpty else {
+            throw APIError(.invalidParameter, "You must specify a list of Secret IDs or a filter value.")
+        }
+        guard input.maxResults == nil else {
+            throw APIError(.invalidParameter, "Max results can only be used with filters.")
+        }
         guard ids.count <= secretsMax else {
-            throw APIError(.invalidParameter, "The secret ID list has too many IDs. You can include up to \(secretsMax) secret IDs.")
+            throw APIError(
+                .invalidParameter,
+                "The secret ID list has too many IDs. You can include up to \(secretsMax) secret IDs.")
         }
         // A request by IDs has only one page, so no token is valid for it.
         guard input.nextToken == nil else { throw .invalidNextToken }
         for (index, id) in ids.enumerated() where ids[..<index].contains(where: { $0.utf8.elementsEqual(id.utf8) }) {
             throw APIError(
-                .invalidRequest, "Duplicate secret ID encountered: \(id). You cannot enter duplicate secrets in the secret ID list.")
+                .invalidRequest,
+                "Duplicate secret ID encountered: \(id). You cannot enter duplicate secrets in the secret ID list.")
         }
     }
 
@@ -141,7 +152,9 @@ enum BatchGetSecretValue: Operation {
             call.state = secrets
             var reply = Reply<[Item]>.now([])
             for id in ids {
-                reply = try reply.flatMap { [call] items throws(APIError) in item(id, call).map { item in items + [item] } }
+                reply = try reply.flatMap { [call] items throws(APIError) in
+                    item(id, call).map { item in items + [item] }
+                }
             }
             return reply.map { items in
                 Batch(values: items.compactMap(\.value), errors: items.compactMap(\.failure), nextToken: nextToken)

@@ -88,7 +88,8 @@ enum CreateSecretOperation: Operation {
         guard !input.name.utf8.contains(UInt8(ascii: "!")) else { throw .nameNotForCallers }
         let value = try input.value.value()
         let replicas = try input.replicaRegions.map { regions throws(APIError) in
-            try regions.request(for: SecretKey(account: call.account, name: name), isForced: input.forcesOverwrite, call)
+            try regions.request(
+                for: SecretKey(account: call.account, name: name), isForced: input.forcesOverwrite, call)
         }
         let primary = try input.primary(hasValue: value != nil, call)
         let tags = try Tags.parse(input.tags ?? [])
@@ -97,12 +98,17 @@ enum CreateSecretOperation: Operation {
         return try key(named: input.kmsKeyID, for: secret, call).flatMap { key throws(APIError) -> Reply<Outcome> in
             if let primary {
                 return call.state.relying(on: key).propose(
-                    .accountReplica(.create(.init(secret: secret, kmsKeyID: input.kmsKeyID, tags: tags), primary: primary)))
+                    .accountReplica(
+                        .create(.init(secret: secret, kmsKeyID: input.kmsKeyID, tags: tags), primary: primary)))
             }
             let material = try key?.material()
-            let version = value.map { call.state.newVersion(token, $0, of: secret, under: material, by: call.principal.arn) }
+            let version = value.map {
+                call.state.newVersion(token, $0, of: secret, under: material, by: call.principal.arn)
+            }
             let command = Command.createSecret(
-                .init(secret: secret, description: input.description, kmsKeyID: input.kmsKeyID, tags: tags, type: input.type, version: version),
+                .init(
+                    secret: secret, description: input.description, kmsKeyID: input.kmsKeyID, tags: tags,
+                    type: input.type, version: version),
                 replicas: replicas)
             return call.state.relying(on: key).propose(command)
         }.flatMap { outcome throws(APIError) -> Reply<Outcome> in
@@ -110,7 +116,9 @@ enum CreateSecretOperation: Operation {
         }.flatMap { outcome throws(APIError) in
             let output = try Output(outcome)
             guard replicas != nil else { return .now(output) }
-            return try call.replicationStatus(of: .local(SecretAddress(key: SecretKey(account: call.account, name: name)))).map { status in
+            return try call.replicationStatus(
+                of: .local(SecretAddress(key: SecretKey(account: call.account, name: name)))
+            ).map { status in
                 Output(secret: output.secret, versionID: output.versionID, replicas: status)
             }
         }
@@ -127,16 +135,22 @@ enum CreateSecretOperation: Operation {
         let address = SecretAddress(key: SecretKey(account: call.account, name: secret.name))
         return try call.read { try $0.protection(of: address) }.map { found throws(APIError) -> Outcome in
             guard let found else { return outcome }
-            let existing = Resource.secret(.local(address), id: input.name, facts: call.services.identities.facts(of: found))
+            let existing = Resource.secret(
+                .local(address), id: input.name, facts: call.services.identities.facts(of: found))
             let check = try call.services.authorizer.check(existing, call) { condition($0, of: input) }
-            return try check.isDenied(Action(call.endpoint.action)) ? .failed(.secretAlreadyExists(secret.name)) : outcome
+            return try check.isDenied(Action(call.endpoint.action))
+                ? .failed(.secretAlreadyExists(secret.name)) : outcome
         }
     }
 
     /// Resolves the requested KMS key; nil for the default key.
-    private static func key(named text: String?, for secret: SecretReference, _ call: Call) throws(APIError) -> Reply<LoadedKey?> {
+    private static func key(named text: String?, for secret: SecretReference, _ call: Call) throws(APIError) -> Reply<
+        LoadedKey?
+    > {
         guard let text else { return .now(nil) }
-        return try call.current().map { call throws(APIError) in try call.validatedKey(named: text, for: call.state.arn(of: secret)) }
+        return try call.current().map { call throws(APIError) in
+            try call.validatedKey(named: text, for: call.state.arn(of: secret))
+        }
     }
 }
 
@@ -160,11 +174,13 @@ extension CreateSecretOperation.Input {
         guard !hasValue, description == nil, replicaRegions == nil, type == nil else {
             throw APIError(
                 .invalidParameter,
-                "You can't specify SecretString, SecretBinary, Description, AddReplicaRegions, or Type with CrossAccountPrimaryARN.")
+                "You can't specify SecretString, SecretBinary, Description, AddReplicaRegions, or Type with CrossAccountPrimaryARN."
+            )
         }
         guard !DefaultKey.isIdentified(by: kmsKeyID) else {
             throw APIError(.invalidParameter, "A cross-account replica needs a customer managed KMS key in KmsKeyId.")
         }
-        return try call.secretOfOtherAccount(crossAccountPrimaryARN, member: "CrossAccountPrimaryARN", than: call.account)
+        return try call.secretOfOtherAccount(
+            crossAccountPrimaryARN, member: "CrossAccountPrimaryARN", than: call.account)
     }
 }

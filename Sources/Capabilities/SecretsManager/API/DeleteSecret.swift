@@ -45,14 +45,17 @@ enum DeleteSecret: SecretOperation {
     static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         let mode = try mode(input)
         guard !input.isForced else { return try forceDelete(secret, call) }
-        return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in try output(outcome) }
+        return try call.change(secret) { secret in .deleteSecret(secret, mode) }.map { outcome throws(APIError) in
+            try output(outcome)
+        }
     }
 
     /// Also succeeds if another deletion comes first, since the secret is gone either way.
     private static func forceDelete(_ target: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         try call.find(target).flatMap { record throws(APIError) in
             guard let record else { return .now(try outputForMissingSecret(target, call)) }
-            return try call.state.propose(.deleteSecret(record.reference, .immediately), in: record.account).map { outcome throws(APIError) in
+            return try call.state.propose(.deleteSecret(record.reference, .immediately), in: record.account).map {
+                outcome throws(APIError) in
                 try output(outcome)
             }
         }
@@ -66,13 +69,16 @@ enum DeleteSecret: SecretOperation {
     private static func mode(_ input: Input) throws(APIError) -> DeletionMode {
         if input.isForced {
             guard input.windowDays == nil else {
-                throw APIError(.invalidParameter, "You can't use ForceDeleteWithoutRecovery in conjunction with RecoveryWindowInDays.")
+                throw APIError(
+                    .invalidParameter,
+                    "You can't use ForceDeleteWithoutRecovery in conjunction with RecoveryWindowInDays.")
             }
             return .immediately
         }
         guard let days = input.windowDays else { return .afterWindow(days: DeletionMode.windowDaysDefault) }
         guard windowDays.contains(days) else {
-            throw APIError(.invalidParameter, "The RecoveryWindowInDays value must be between 7 and 30 days (inclusive).")
+            throw APIError(
+                .invalidParameter, "The RecoveryWindowInDays value must be between 7 and 30 days (inclusive).")
         }
         return .afterWindow(days: UInt8(days))
     }
@@ -81,7 +87,8 @@ enum DeleteSecret: SecretOperation {
     /// the caller gave one.
     private static func outputForMissingSecret(_ target: SecretTarget, _ call: Call) throws(APIError) -> Output {
         guard let address = target.address else { throw .secretNotFound }
-        let arn = call.services.scope.arn(account: address.key.account, SecretReference(name: address.key.name, suffix: address.suffix ?? .random()))
+        let arn = call.services.scope.arn(
+            account: address.key.account, SecretReference(name: address.key.name, suffix: address.suffix ?? .random()))
         return Output(secret: SecretOutput(arn), deletionDate: call.now)
     }
 }
@@ -90,7 +97,11 @@ enum DeleteSecret: SecretOperation {
 enum RestoreSecret: SecretOperation {
     static let name = "RestoreSecret"
 
-    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<SecretOutput> {
-        try call.change(secret) { secret in .restoreSecret(secret) }.map { outcome throws(APIError) in try SecretOutput(outcome) }
+    static func run(_ input: SecretIDInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        SecretOutput
+    > {
+        try call.change(secret) { secret in .restoreSecret(secret) }.map { outcome throws(APIError) in
+            try SecretOutput(outcome)
+        }
     }
 }

@@ -6,7 +6,9 @@ internal import State
 
 /// Pagination for ListSecrets and BatchGetSecretValue.
 extension Call {
-    func list(_ query: ListQuery, _ filters: FilterSet, token: String?, _ scope: PageTokens.Scope) throws(APIError) -> Reply<SecretPage> {
+    func list(_ query: ListQuery, _ filters: FilterSet, token: String?, _ scope: PageTokens.Scope) throws(APIError)
+        -> Reply<SecretPage>
+    {
         var query = query
         query.namePrefix = filters.namePrefix
         return try list(query, token: token, scope) { [region = services.scope.region] record in

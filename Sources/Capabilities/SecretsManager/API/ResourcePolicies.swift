@@ -54,10 +54,13 @@ package enum PutResourcePolicy: SecretOperation {
         try PolicyName.checkWritable(input.policyName)
         // AWS's order of the checks on the document and on the secret is not known. A missing secret is reported first,
         // so that the caller does not fix the document in vain.
-        return try call.requireLive(secret).flatMap { _ throws(APIError) in try call.parse(policy: input.policy) }.flatMap { policy throws(APIError) in
-            guard input.blocksPublicPolicy != true || !policy.parsed.isPublic else { throw APIError(.publicPolicy, APIError.publicPolicyMessage) }
-            return try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.storedText) }
-        }.map { outcome throws(APIError) in PolicyOutput(secret: try SecretOutput(outcome)) }
+        return try call.requireLive(secret).flatMap { _ throws(APIError) in try call.parse(policy: input.policy) }
+            .flatMap { policy throws(APIError) in
+                guard input.blocksPublicPolicy != true || !policy.parsed.isPublic else {
+                    throw APIError(.publicPolicy, APIError.publicPolicyMessage)
+                }
+                return try call.change(secret) { secret in .putResourcePolicy(secret, policy: policy.storedText) }
+            }.map { outcome throws(APIError) in PolicyOutput(secret: try SecretOutput(outcome)) }
     }
 }
 
@@ -68,7 +71,8 @@ package enum PutResourcePolicy: SecretOperation {
 enum DeleteResourcePolicy: SecretOperation {
     static let name = "DeleteResourcePolicy"
 
-    static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput> {
+    static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<PolicyOutput>
+    {
         try PolicyName.checkWritable(input.policyName)
         return try call.current().flatMap { call throws(APIError) in
             // Rechecks the caller, since a root's key may have been disabled while this node was lagging. For a write,
@@ -123,12 +127,17 @@ enum GetResourcePolicy: SecretOperation {
     static func run(_ input: PolicyInput, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<Output> {
         return try call.policy(secret).flatMap { found throws(APIError) in
             if input.policyName == AccountReplication.policyName, let policy = try call.managedPolicy(of: found.arn) {
-                return .now(Output(names: PolicyOutput(secret: SecretOutput(found.arn), name: AccountReplication.policyName), policy: policy))
+                return .now(
+                    Output(
+                        names: PolicyOutput(secret: SecretOutput(found.arn), name: AccountReplication.policyName),
+                        policy: policy))
             }
             guard input.policyName == nil || input.policyName == PolicyName.default else {
                 throw APIError(.resourceNotFound, "Secrets Manager can't find the specified resource policy.")
             }
-            return try call.displayText(policy: found.policy).map { Output(names: PolicyOutput(secret: SecretOutput(found.arn)), policy: $0) }
+            return try call.displayText(policy: found.policy).map {
+                Output(names: PolicyOutput(secret: SecretOutput(found.arn)), policy: $0)
+            }
         }
     }
 }

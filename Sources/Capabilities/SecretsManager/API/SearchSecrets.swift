@@ -11,8 +11,10 @@ extension Service {
     /// This capability's part of the `conclave` service. `Text` is never audited, because people search for leaked
     /// values.
     static let conclaveSearch = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchSecrets.self], writes: .afterBarrier,
-        recorded: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"), secretMembers: Shapes.secretMembers,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [SearchSecrets.self],
+        writes: .afterBarrier,
+        recorded: RecordedParameters("Counts Folders IncludePlannedDeletion MaxResults Names Prefix"),
+        secretMembers: Shapes.secretMembers,
         components: secretComponents)
 }
 
@@ -41,7 +43,10 @@ package enum SearchSecrets: Operation {
         package init(reading members: inout Members) {
             text = members.optional("Text", StringShape(0...StateLimits.nameBytesMax)) ?? ""
             prefix = members.optional("Prefix", StringShape(0...StateLimits.nameBytesMax)) ?? ""
-            names = members.optional("Names", StringListShape(count: 1...StateLimits.secretsPerPageMax, element: StringShape(1...StateLimits.nameBytesMax)))
+            names = members.optional(
+                "Names",
+                StringListShape(
+                    count: 1...StateLimits.secretsPerPageMax, element: StringShape(1...StateLimits.nameBytesMax)))
             includesPlannedDeletion = members.flag("IncludePlannedDeletion")
             includesFolders = members.flag("Folders")
             includesCounts = members.flag("Counts")
@@ -53,15 +58,22 @@ package enum SearchSecrets: Operation {
     package static func resource(of input: Input, _ call: Call) -> Resource { .any }
 
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
-        guard input.includesFolders || !input.includesCounts else { throw APIError(.invalidParameter, "Counts applies to folders, so set Folders too.") }
+        guard input.includesFolders || !input.includesCounts else {
+            throw APIError(.invalidParameter, "Counts applies to folders, so set Folders too.")
+        }
         var query = NameQuery(account: call.account, prefix: input.prefix, text: input.text, names: input.names)
         query.includesScheduled = input.includesPlannedDeletion
         query.folding = input.includesCounts ? .countedFolders : input.includesFolders ? .folders : .none
         query.limit = Int(input.maxResults)
-        let parameters = [input.prefix, input.text, input.includesFolders ? "folders" : "flat", input.includesPlannedDeletion ? "planned" : "live"]
+        let parameters = [
+            input.prefix, input.text, input.includesFolders ? "folders" : "flat",
+            input.includesPlannedDeletion ? "planned" : "live",
+        ]
         let scope = call.pageScope(parameters + (input.names ?? []))
         let tokens = call.services.pageTokens
-        let cursor = try input.nextToken.map { token throws(APIError) in try tokens.cursor(in: token, scope, now: call.now) }
+        let cursor = try input.nextToken.map { token throws(APIError) in
+            try tokens.cursor(in: token, scope, now: call.now)
+        }
         return try call.current().flatMap { call throws(APIError) in
             try requireNoDeny(call)
             return call.withAccessDates()
@@ -75,23 +87,30 @@ package enum SearchSecrets: Operation {
         }
     }
 
-    package static func isUnprivileged(_ record: AuditFields) -> Bool { !record.all(.detail).contains { $0.hasPrefix(foundDetailPrefix) } }
+    package static func isUnprivileged(_ record: AuditFields) -> Bool {
+        !record.all(.detail).contains { $0.hasPrefix(foundDetailPrefix) }
+    }
 
     package static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
 
     /// A caller who is explicitly denied listing secrets must not list them by searching either.
     private static func requireNoDeny(_ call: Call) throws(APIError) {
         let check = try call.services.authorizer.check(.any, call)
-        for action in [Action("conclave:\(name)"), Action("secretsmanager:\(ListSecrets.name)")] where try check.isDenied(action) {
+        for action in [Action("conclave:\(name)"), Action("secretsmanager:\(ListSecrets.name)")]
+        where try check.isDenied(action) {
             try check.require(action)
         }
     }
 
-    private static func answer(_ page: NameScan, nextToken: String?, _ input: Input, _ call: Call) throws(APIError) -> ByteBuffer {
+    private static func answer(_ page: NameScan, nextToken: String?, _ input: Input, _ call: Call) throws(APIError)
+        -> ByteBuffer
+    {
         let secrets = try page.records.map { record throws(APIError) in
             var description = SecretDescription(record, call, versionsMember: "SecretVersionsToStages")
             description.expiry = record.expiry
-            let report = try call.store.runQuery { record.rotation?.settings == nil ? nil : try $0.rotationReport(of: record) }
+            let report = try call.store.runQuery {
+                record.rotation?.settings == nil ? nil : try $0.rotationReport(of: record)
+            }
             return PlainOutput { [description] json in
                 description.write(to: &json)
                 json.member("RotationState", ifAny: report?.state)

@@ -20,7 +20,9 @@ extension Call {
         let parsed: Policy
         do throws(PolicyError) { parsed = try Policy(document, for: .resource) } catch { throw APIError(error) }
         return try upToDateDirectory().map { directory throws(APIError) in
-            let stored = try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in try directory.id(ofPrincipal: name) }
+            let stored = try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in
+                try directory.id(ofPrincipal: name)
+            }
             return SecretPolicy(parsed: parsed, storedText: stored)
         }
     }
@@ -30,7 +32,9 @@ extension Call {
     func displayText(policy stored: String?) throws(APIError) -> Reply<String?> {
         guard let stored else { return .now(nil) }
         return try upToDateDirectory().map { directory throws(APIError) in
-            try PolicyText.replacingPrincipals(in: stored) { name throws(APIError) in try directory.arn(ofPrincipal: name) }
+            try PolicyText.replacingPrincipals(in: stored) { name throws(APIError) in
+                try directory.arn(ofPrincipal: name)
+            }
         }
     }
 }

@@ -35,9 +35,12 @@ extension Shapes {
 extension ShapePattern {
     /// `FilterValueStringType`.
     static let filterValue = ShapePattern(
-        #"^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$"#, of: CharacterSet128(CharacterSet128.alphanumerics + " :_@/+=.-!"), allowsEmpty: true)
+        #"^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$"#, of: CharacterSet128(CharacterSet128.alphanumerics + " :_@/+=.-!"),
+        allowsEmpty: true)
     /// `RotationTokenType`.
-    static let rotationToken = ShapePattern(#"^[a-zA-Z0-9\-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-"))
+    static let rotationToken = ShapePattern(
+        #"^[a-zA-Z0-9\-]+$"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-"))
     /// `PolicyNameType` (model 1.44.5).
-    static let policyName = ShapePattern(#"[0-9A-Za-z\-\_]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
+    static let policyName = ShapePattern(
+        #"[0-9A-Za-z\-\_]+"#, of: CharacterSet128(CharacterSet128.alphanumerics + "-_"))
 }

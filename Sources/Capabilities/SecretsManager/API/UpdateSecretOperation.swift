@@ -28,7 +28,8 @@ enum UpdateSecretOperation: SecretOperation {
         }
 
         fileprivate func command(_ secret: SecretReference, _ version: NewVersion?) -> Command {
-            .updateSecret(.init(secret: secret, description: description, kmsKeyID: kmsKeyID, type: type, version: version))
+            .updateSecret(
+                .init(secret: secret, description: description, kmsKeyID: kmsKeyID, type: type, version: version))
         }
     }
 
@@ -41,14 +42,18 @@ enum UpdateSecretOperation: SecretOperation {
         }
     }
 
-    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<CreateSecretOperation.Output> {
+    static func run(_ input: Input, on secret: SecretTarget, _ call: Call) throws(APIError) -> Reply<
+        CreateSecretOperation.Output
+    > {
         let token = try requireToken(input.token)
         let value = try input.value.value()
         let outcome: Reply<Outcome>
         if let name = input.kmsKeyID {
             try KMSKeyID.check(name)
             outcome = try call.current().flatMap { call throws(APIError) in
-                try call.requireLive(secret).flatMap { record throws(APIError) in try changeKey(of: record, to: name, input, token, call) }
+                try call.requireLive(secret).flatMap { record throws(APIError) in
+                    try changeKey(of: record, to: name, input, token, call)
+                }
             }
         } else if let value {
             outcome = try call.writer(of: secret, version: token).flatMap { writer throws(APIError) in
@@ -75,13 +80,18 @@ enum UpdateSecretOperation: SecretOperation {
         let alias = try? call.keyName(name).aliasName
         var rewrappedKeys: [ChangeSecretKey.RewrappedKey] = []
         for old in record.versions where old.labels.contains(where: { StagingLabel.builtIn.contains($0) }) {
-            if let rewrappedKey = try rewrap(old.id, of: record, to: key, alias: alias, call) { rewrappedKeys.append(rewrappedKey) }
+            if let rewrappedKey = try rewrap(old.id, of: record, to: key, alias: alias, call) {
+                rewrappedKeys.append(rewrappedKey)
+            }
         }
         let change = ChangeSecretKey(
-            .init(secret: record.reference, description: input.description, kmsKeyID: name, type: input.type, version: version), rewrappedKeys: rewrappedKeys,
+            .init(
+                secret: record.reference, description: input.description, kmsKeyID: name, type: input.type,
+                version: version), rewrappedKeys: rewrappedKeys,
             changedAt: record.changedAt)
         let staysUnderDefault = key == nil && !record.hasOwnKey && rewrappedKeys.isEmpty
-        return call.state.relying(on: key).propose(staysUnderDefault ? .updateSecret(change.update) : .changeSecretKey(change), in: record.account)
+        return call.state.relying(on: key).propose(
+            staysUnderDefault ? .updateSecret(change.update) : .changeSecretKey(change), in: record.account)
     }
 
     /// - Returns: Nil if the version stays under its current key. As in AWS, that happens if the caller cannot decrypt
@@ -90,13 +100,19 @@ enum UpdateSecretOperation: SecretOperation {
         _ id: VersionID, of record: SecretRecord, to key: LoadedKey?, alias: String?, _ call: Call
     ) throws(APIError) -> ChangeSecretKey.RewrappedKey? {
         let address = SecretAddress(key: record.key, suffix: record.suffix)
-        guard case .success(let stored) = try call.store.runQuery({ try $0.value(at: address, VersionSelector(id: id)) }) else { throw .accessChanged }
+        guard
+            case .success(let stored) = try call.store.runQuery({ try $0.value(at: address, VersionSelector(id: id)) })
+        else { throw .accessChanged }
         do throws(APIError) {
-            if let key { try call.requireKeyAccessViaSecret([.encrypt], key, secret: stored.version.arn, version: id, alias: alias) }
+            if let key {
+                try call.requireKeyAccessViaSecret(
+                    [.encrypt], key, secret: stored.version.arn, version: id, alias: alias)
+            }
             let old = try call.material(of: stored.version)
             let new = try key?.material()
             guard old != nil || new != nil else { return nil }
-            return ChangeSecretKey.RewrappedKey(id, to: try call.store.runQuery { try $0.valueCipher.rewrapped(stored, from: old, to: new) })
+            return ChangeSecretKey.RewrappedKey(
+                id, to: try call.store.runQuery { try $0.valueCipher.rewrapped(stored, from: old, to: new) })
         } catch {
             guard error.code.wire.status < 500 else { throw error }
             return nil

@@ -36,7 +36,8 @@ package enum ValidateResourcePolicy: Operation {
         fileprivate var message: String {
             switch self {
             case .isPublic: APIError.publicPolicyMessage
-            case .locksCallerOut: "The new resource policy will not allow you to update the resource policy in the future."
+            case .locksCallerOut:
+                "The new resource policy will not allow you to update the resource policy in the future."
             }
         }
     }
@@ -64,7 +65,9 @@ package enum ValidateResourcePolicy: Operation {
         return .secret(try call.target(secretID), id: secretID)
     }
 
-    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] { [RequiredPermission(putPolicyAction)] }
+    static func additionalPermissions(_ input: Input, _ call: Call) -> [RequiredPermission] {
+        [RequiredPermission(putPolicyAction)]
+    }
 
     private static let putPolicyAction = "secretsmanager:\(PutResourcePolicy.name)"
 
@@ -72,7 +75,9 @@ package enum ValidateResourcePolicy: Operation {
         try call.parse(policy: input.policy).map { policy throws(APIError) in
             var findings: [Finding] = []
             if policy.parsed.isPublic { findings.append(.isPublic) }
-            if try !call.services.authorizer.wouldAllow(putPolicyAction, call, under: policy.parsed) { findings.append(.locksCallerOut) }
+            if try !call.services.authorizer.wouldAllow(putPolicyAction, call, under: policy.parsed) {
+                findings.append(.locksCallerOut)
+            }
             return Output(findings: findings)
         }
     }

@@ -33,9 +33,12 @@ struct CheckSignIn: AdminRequest {
     func answer(on node: NodeContext) async throws -> AdminHandler.Answer {
         let services = try node.services()
         try await services.handle.catchUpUnlessStalled()
-        guard let settings = try node.store.signInSettings() else { throw OperatorError("sign-in is not enabled; run 'conclave sign-in enable'") }
+        guard let settings = try node.store.signInSettings() else {
+            throw OperatorError("sign-in is not enabled; run 'conclave sign-in enable'")
+        }
         let grants = try GrantSummary(issuer: settings.issuer, services)
-        let checks = await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roleChecks(grants)
+        let checks =
+            await Self.checks(of: RelyingParty(settings: settings, services: services)) + Self.roleChecks(grants)
         return AdminHandler.Answer(json: Report(redirectUrl: settings.redirectURL, checks: checks))
     }
 
@@ -49,7 +52,9 @@ struct CheckSignIn: AdminRequest {
         let problems = discoveryProblems(of: discovery, party)
         let count = keys.keyIDs.count
         var checks = problems.map { Check(name: "discovery", result: .failed, detail: $0) }
-        if problems.isEmpty { checks.append(Check(name: "discovery", result: .ok, detail: "\(issuer) offers the code flow")) }
+        if problems.isEmpty {
+            checks.append(Check(name: "discovery", result: .ok, detail: "\(issuer) offers the code flow"))
+        }
         checks.append(Check(name: "keys", result: .ok, detail: count == 1 ? "1 key" : "\(count) keys"))
         checks += settingsChecks(party.settings, discovery)
         return problems.isEmpty ? checks + [await checkClient(party, discovery)] : checks
@@ -58,7 +63,8 @@ struct CheckSignIn: AdminRequest {
     /// The message for a failed discovery. The hint is added here, since only sign-in knows which option supplied the
     /// issuer.
     static func discoveryFailureMessage(on failure: ProviderFailure) -> String {
-        failure.description + (failure.description.hasSuffix("/openid-configuration answers with status 404") ? "; check --issuer" : "")
+        failure.description
+            + (failure.description.hasSuffix("/openid-configuration answers with status 404") ? "; check --issuer" : "")
     }
 
     /// Reports a configured issuer that differs from the provider's own spelling. Tokens carry the provider's spelling,
@@ -70,30 +76,41 @@ struct CheckSignIn: AdminRequest {
 
     private static func discoveryProblems(of discovery: DiscoveryDocument, _ party: RelyingParty) -> [String] {
         var problems = issuerMismatch(of: party.settings.issuer, by: discovery).map { [$0] } ?? []
-        if discovery.authorizationEndpoint == nil { problems.append("the provider names no https URL as authorization_endpoint") }
-        let endpoints = [("token_endpoint", discovery.tokenEndpoint), ("userinfo_endpoint", discovery.userinfoEndpoint)]
+        if discovery.authorizationEndpoint == nil {
+            problems.append("the provider names no https URL as authorization_endpoint")
+        }
+        let endpoints = [
+            ("token_endpoint", discovery.tokenEndpoint), ("userinfo_endpoint", discovery.userinfoEndpoint),
+        ]
         for (name, url) in endpoints.prefix(party.settings.asksUserinfo ? 2 : 1) {
             guard let url else {
                 problems.append("the provider names no https URL as \(name)")
                 continue
             }
-            do { try party.providers.check(url, of: party.settings.issuer) } catch { problems.append(error.description) }
+            do { try party.providers.check(url, of: party.settings.issuer) } catch {
+                problems.append(error.description)
+            }
         }
         let requirements = [
             ("response_types_supported", ["code"]), ("code_challenge_methods_supported", ["S256"]),
             ("id_token_signing_alg_values_supported", algorithms),
         ]
         for (name, values) in requirements where discovery.list(name)?.contains(where: values.contains) == false {
-            problems.append("the provider's \(name) lacks \(values.joined(separator: " or ")); enable that at the provider")
+            problems.append(
+                "the provider's \(name) lacks \(values.joined(separator: " or ")); enable that at the provider")
         }
         return problems
     }
 
     /// Produces only warnings, since a provider need not list everything that it supports.
     private static func settingsChecks(_ settings: SignInSettings, _ discovery: DiscoveryDocument) -> [Check] {
-        let wanted = [("scopes_supported", "--scope", settings.scopes), ("acr_values_supported", "--mfa-acr", settings.mfaAcr)]
+        let wanted = [
+            ("scopes_supported", "--scope", settings.scopes), ("acr_values_supported", "--mfa-acr", settings.mfaAcr),
+        ]
         let warnings = wanted.flatMap { name, flag, values in
-            values.filter { discovery.list(name)?.contains($0) == false }.map { "the provider's \(name) lacks '\($0)'; check \(flag)" }
+            values.filter { discovery.list(name)?.contains($0) == false }.map {
+                "the provider's \(name) lacks '\($0)'; check \(flag)"
+            }
         }
         guard warnings.isEmpty else { return warnings.map { Check(name: "settings", result: .warning, detail: $0) } }
         let detail = "scopes \(settings.scopes.joined(separator: " ")); groups from the claim \(settings.groupsClaim)"
@@ -109,21 +126,29 @@ struct CheckSignIn: AdminRequest {
             let refusal = FlowRefusal(error)
             return Check(name: "client", result: .failed, detail: refusal.cause ?? refusal.message)
         }
-        guard case let refusal = RelyingParty.refusal(answer), refusal.reason != .expiredCode, let cause = refusal.cause else {
-            return Check(name: "client", result: .ok, detail: "the provider does not refuse the client \(party.settings.clientId)")
+        guard case let refusal = RelyingParty.refusal(answer), refusal.reason != .expiredCode, let cause = refusal.cause
+        else {
+            return Check(
+                name: "client", result: .ok,
+                detail: "the provider does not refuse the client \(party.settings.clientId)")
         }
         if RelyingParty.refusesClient(answer) {
-            return Check(name: "client", result: .failed, detail: "\(cause); check --client-id and --client-secret-file")
+            return Check(
+                name: "client", result: .failed, detail: "\(cause); check --client-id and --client-secret-file")
         }
         let isOAuth = answer.status == 400 && answer.json?["error"] != nil
-        return Check(name: "client", result: isOAuth ? .warning : .failed, detail: "\(cause), where invalid_grant is expected; try to sign in")
+        return Check(
+            name: "client", result: isOAuth ? .warning : .failed,
+            detail: "\(cause), where invalid_grant is expected; try to sign in")
     }
 
     private static func roleChecks(_ grants: GrantSummary) -> [Check] {
         let count = grants.currentCount
         let stale = grants.warning.map { [Check(name: "roles", result: .warning, detail: $0)] }
         guard count > 0 else {
-            return stale ?? [Check(name: "roles", result: .warning, detail: "no role admits anybody; run 'conclave sign-in grant'")]
+            return stale ?? [
+                Check(name: "roles", result: .warning, detail: "no role admits anybody; run 'conclave sign-in grant'")
+            ]
         }
         let detail = "\(count == 1 ? "1 role has" : "\(count) roles have") a trust policy for sign-in"
         return [Check(name: "roles", result: .ok, detail: detail)] + (stale ?? [])

@@ -8,20 +8,27 @@ internal import Operator
 /// `conclave sign-in ...`.
 struct SignInCommands: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "sign-in", abstract: "Let people sign in with their company's account; list and end their sessions.",
+        commandName: "sign-in",
+        abstract: "Let people sign in with their company's account; list and end their sessions.",
         discussion: "Example:\n  conclave sign-in grant --group payments --role payments",
-        subcommands: [Enable.self, Check.self, Disable.self, Grant.self, Revoke.self, Profile.self, Sessions.self, End.self])
+        subcommands: [
+            Enable.self, Check.self, Disable.self, Grant.self, Revoke.self, Profile.self, Sessions.self, End.self,
+        ])
 
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "disable", abstract: "Stop sign-in in this region, end all its sessions, and remove the settings.",
-            discussion: "Trust policies stay as they are, and access keys keep working.\n\nExample:\n  conclave sign-in disable")
+            commandName: "disable",
+            abstract: "Stop sign-in in this region, end all its sessions, and remove the settings.",
+            discussion:
+                "Trust policies stay as they are, and access keys keep working.\n\nExample:\n  conclave sign-in disable"
+        )
 
         @OptionGroup var node: RunningNode
 
         func run() async throws {
             let ended = try JSONText.value(SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.disable))
-            show(ended, as: node.format, "Sign-in is disabled. Ended \(describeCount(sessions: ended.endedSessions)).\n")
+            show(
+                ended, as: node.format, "Sign-in is disabled. Ended \(describeCount(sessions: ended.endedSessions)).\n")
         }
     }
 
@@ -46,7 +53,8 @@ struct SignInCommands: AsyncParsableCommand {
             let transport = try options.connect()
             switch transport {
             case .node(let node):
-                ended = try JSONText.value(SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.end(person: person)))
+                ended = try JSONText.value(
+                    SignInRequest.Ended.self, from: try node.sendRequest(SignInRequest.end(person: person)))
                 place = "in this region"
             case .api(let client):
                 ended = try await endRemotely(client)
@@ -54,7 +62,8 @@ struct SignInCommands: AsyncParsableCommand {
             }
             let name = person.asOneLine
             let people = ended.people ?? []
-            let who = people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
+            let who =
+                people.isEmpty || people == [person] ? name : "\(name) (\(people.joined(separator: ", ").asOneLine))"
             let hint = ended.similarNames.map { "Did you mean \($0.joined(separator: " or ").asOneLine)?" }
             show(
                 ended, as: options.format,
@@ -62,9 +71,12 @@ struct SignInCommands: AsyncParsableCommand {
                     ? "Nobody called '\(name)' has a session \(place). \(hint ?? "'conclave sign-in sessions' lists those who have.")\n"
                     : "Ended \(describeCount(sessions: ended.endedSessions)) of \(who), and all derived sessions.\n")
             if ended.endedSessions == 0 {
-                FileHandles.printToStandardError("Warning: no session was ended. If the person is signed in under another name, they still have access.")
+                FileHandles.printToStandardError(
+                    "Warning: no session was ended. If the person is signed in under another name, they still have access."
+                )
             } else if case .api = transport {
-                FileHandles.printToStandardError("Sessions in roles of other accounts remain active. To end those too, run this command on a node.")
+                FileHandles.printToStandardError(
+                    "Sessions in roles of other accounts remain active. To end those too, run this command on a node.")
             }
         }
 
@@ -72,19 +84,24 @@ struct SignInCommands: AsyncParsableCommand {
             let request = JSONWriter.text { $0.member("Person", person) }
             let json = try await client.call(EndSignInSessions.name, Array(request.utf8), allowsStaleRead: false)
             let answer = try JSONReader.read(json.bytes)
-            func list(_ name: String) -> [String]? { if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil } }
+            func list(_ name: String) -> [String]? {
+                if case .array(let values)? = answer[name] { values.compactMap(\.text) } else { nil }
+            }
             guard let count = answer["EndedSessions"]?.integer(in: 0...Int.max) else {
-                throw CommandFailure(description: "the answer cannot be read; run the same release of conclave as the cluster")
+                throw CommandFailure(
+                    description: "the answer cannot be read; run the same release of conclave as the cluster")
             }
             return SignInRequest.Ended(
-                endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"), people: list("People"))
+                endedSessions: count, otherRegions: list("OtherRegions") ?? [], similarNames: list("SimilarNames"),
+                people: list("People"))
         }
     }
 
     struct Sessions: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "sessions",
-            abstract: "List who is signed in to this region.", discussion: "Example:\n  conclave sign-in sessions alice@example.org")
+            abstract: "List who is signed in to this region.",
+            discussion: "Example:\n  conclave sign-in sessions alice@example.org")
 
         @OptionGroup var options: AdminQueryOptions
         @Argument(help: "Only the sessions of this person, by any name that the provider sent.")
@@ -101,10 +118,15 @@ struct SignInCommands: AsyncParsableCommand {
             all.sessions.sort { ($0.person, $0.startedAt) < ($1.person, $1.startedAt) }
             if options.format == .json { return FileHandles.print(JSONText.line(all)) }
             let rows = all.sessions.map {
-                [$0.person, $0.role, $0.client, $0.address ?? "", $0.secondFactor ? "yes" : "no", $0.startedAt, $0.endsAt]
+                [
+                    $0.person, $0.role, $0.client, $0.address ?? "", $0.secondFactor ? "yes" : "no", $0.startedAt,
+                    $0.endsAt,
+                ]
             }
             FileHandles.print(
-                rows.isEmpty ? "No sessions.\n" : TextTable.text(["PERSON", "ROLE", "CLIENT", "FROM", "MFA", "STARTED", "ENDS"], rows))
+                rows.isEmpty
+                    ? "No sessions.\n"
+                    : TextTable.text(["PERSON", "ROLE", "CLIENT", "FROM", "MFA", "STARTED", "ENDS"], rows))
             if let notice = all.notice { FileHandles.printToStandardError(notice) }
         }
     }
@@ -115,6 +137,8 @@ struct SignInCommands: AsyncParsableCommand {
         if format == .json { return FileHandles.print(JSONText.line(ended)) }
         FileHandles.print(sentence)
         guard !ended.otherRegions.isEmpty else { return }
-        FileHandles.print("Each region has its own sessions. Repeat this command on a node of: \(ended.otherRegions.joined(separator: ", "))\n")
+        FileHandles.print(
+            "Each region has its own sessions. Repeat this command on a node of: \(ended.otherRegions.joined(separator: ", "))\n"
+        )
     }
 }

@@ -7,7 +7,8 @@ internal import Providers
 extension SignInCommands {
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "enable", abstract: "Name the OpenID Connect provider through which people sign in to this region.",
+            commandName: "enable",
+            abstract: "Name the OpenID Connect provider through which people sign in to this region.",
             discussion: """
                 The options replace all earlier settings. Another issuer or client ends all sessions, so the node first tests \
                 a new issuer's discovery, and whether the provider accepts a new client. 'conclave sign-in check' tests all settings. \
@@ -31,15 +32,23 @@ extension SignInCommands {
         var publicUrl: String
         @Option(help: "A scope to ask for besides openid. Repeatable. (default: email and profile)")
         var scope: [String] = []
-        @Option(help: ArgumentHelp("The claim that lists a person's groups, or its path: realm_access.roles.", valueName: "claim"))
+        @Option(
+            help: ArgumentHelp(
+                "The claim that lists a person's groups, or its path: realm_access.roles.", valueName: "claim"))
         var groupsClaim = "groups"
-        @Option(help: ArgumentHelp("The claim that names a person. (default: the verified address, or else sub)", valueName: "claim"))
+        @Option(
+            help: ArgumentHelp(
+                "The claim that names a person. (default: the verified address, or else sub)", valueName: "claim"))
         var nameClaim: String?
         @Flag(help: "Ask the provider's userinfo endpoint for claims and groups that the ID token lacks.")
         var userinfo = false
-        @Option(help: ArgumentHelp("A value of the claim amr that counts as a second factor. Repeatable.", valueName: "value"))
+        @Option(
+            help: ArgumentHelp(
+                "A value of the claim amr that counts as a second factor. Repeatable.", valueName: "value"))
         var mfaAmr: [String] = []
-        @Option(help: ArgumentHelp("A value of the claim acr that counts as a second factor. Repeatable.", valueName: "value"))
+        @Option(
+            help: ArgumentHelp(
+                "A value of the claim acr that counts as a second factor. Repeatable.", valueName: "value"))
         var mfaAcr: [String] = []
         @Option(help: ArgumentHelp("How long a new session can be renewed, from 15m to 24h.", valueName: "duration"))
         var sessionLimit = "12h"
@@ -48,21 +57,31 @@ extension SignInCommands {
         @OptionGroup var provider: ProviderOptions
 
         func validate() throws {
-            guard publicClient == (clientSecretFile == nil) else { throw ValidationError("Give either --client-secret-file or --public-client.") }
+            guard publicClient == (clientSecretFile == nil) else {
+                throw ValidationError("Give either --client-secret-file or --public-client.")
+            }
         }
 
         func run() async throws {
             let json = try node.sendRequest(
-                SignInRequest.enable(try settings, clientSecret: try clientSecretFile.map(Self.secret), try provider.connectionSettings(), isForced: force))
+                SignInRequest.enable(
+                    try settings, clientSecret: try clientSecretFile.map(Self.secret),
+                    try provider.connectionSettings(), isForced: force))
             if !scope.isEmpty, !scope.contains("email") {
-                FileHandles.printToStandardError("Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody.")
+                FileHandles.printToStandardError(
+                    "Warning: --scope replaces the default scopes. Without --scope email, grants by address or domain may admit nobody."
+                )
             }
             if nameClaim?.lowercased() == "email" {
-                FileHandles.printToStandardError("Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs.")
+                FileHandles.printToStandardError(
+                    "Warning: --name-claim email also takes addresses without email_verified. People must not be able to change theirs."
+                )
             }
             if node.format == .json { return FileHandles.print(json) }
             let answer = try JSONText.value(SignInRequest.Enabled.self, from: json)
-            let ended = answer.endedSessions == 0 ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."
+            let ended =
+                answer.endedSessions == 0
+                ? "" : " Ended \(describeCount(sessions: answer.endedSessions)) of the former provider or client."
             FileHandles.print(
                 """
                 Sign-in is enabled, but the settings are not tested yet.\(ended)
@@ -78,14 +97,17 @@ extension SignInCommands {
             get throws(CommandFailure) {
                 // Normalizes the public URL the way browsers serialize an origin.
                 var settings = SignInSettings(
-                    issuer: issuer, clientId: clientId, publicUrl: Issuer(url: publicUrl).map { "https://\($0.name)" } ?? "")
+                    issuer: issuer, clientId: clientId,
+                    publicUrl: Issuer(url: publicUrl).map { "https://\($0.name)" } ?? "")
                 if !scope.isEmpty { settings.scopes = ["openid"] + scope.filter { $0 != "openid" } }
                 settings.groupsClaim = groupsClaim
                 settings.nameClaim = nameClaim
                 settings.asksUserinfo = userinfo
                 settings.mfaAmr = mfaAmr
                 settings.mfaAcr = mfaAcr
-                guard let unit = ["s": 1, "m": 60, "h": 3_600][sessionLimit.suffix(1)], let number = UInt32(sessionLimit.dropLast()) else {
+                guard let unit = ["s": 1, "m": 60, "h": 3_600][sessionLimit.suffix(1)],
+                    let number = UInt32(sessionLimit.dropLast())
+                else {
                     throw CommandFailure(description: "--session-limit must be a duration like 8h or 90m")
                 }
                 settings.sessionSeconds = Int(number) * unit
@@ -97,7 +119,9 @@ extension SignInCommands {
             var text = try TextFile.read(file == "-" ? "/dev/stdin" : file)
             while text.last?.isNewline == true { text.removeLast() }
             guard (1...1_024).contains(text.utf8.count), text.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
-                throw CommandFailure(description: "the client secret must be one line of 1 to 1024 ASCII characters; check --client-secret-file")
+                throw CommandFailure(
+                    description:
+                        "the client secret must be one line of 1 to 1024 ASCII characters; check --client-secret-file")
             }
             return text
         }

@@ -32,7 +32,9 @@ extension SignInCommands {
             let settings = try await GrantOptions.settings(by: client)
             if requireMfa, settings.mfaAmr.isEmpty, settings.mfaAcr.isEmpty {
                 throw CommandFailure(
-                    description: "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr")
+                    description:
+                        "nobody could meet --require-mfa; first run 'conclave sign-in enable' again, with --mfa-amr or --mfa-acr"
+                )
             }
             let role = try await target.role(by: client)
             let grant = try await target.grant(settings, requiresSecondFactor: requireMfa, by: client)
@@ -41,14 +43,17 @@ extension SignInCommands {
             if onlyPrints { return FileHandles.print(policy + "\n") }
             var arn = role?.arn
             if role == nil {
-                arn = try await client.iam("CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": policy]).text("Arn")
+                arn = try await client.iam("CreateRole", ["RoleName": target.name, "AssumeRolePolicyDocument": policy])
+                    .text("Arn")
             } else if changed != nil {
                 try await client.iam("UpdateAssumeRolePolicy", ["RoleName": target.name, "PolicyDocument": policy])
             }
-            let next = "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
+            let next =
+                "The role is new, and has no rights yet: conclave access grant --role \(target.name) --read 'FOLDER/*'\n"
             options.show(
                 Change(role: arn, changed: changed != nil, created: role == nil),
-                "\(target.granteeDescription) can \(changed == nil ? "already " : "")sign in to the role \(target.name).\n" + (role == nil ? next : ""))
+                "\(target.granteeDescription) can \(changed == nil ? "already " : "")sign in to the role \(target.name).\n"
+                    + (role == nil ? next : ""))
         }
     }
 
@@ -67,10 +72,12 @@ extension SignInCommands {
 
         func run() async throws {
             let client = try await options.connect()
-            let grant = try await target.grant(try await GrantOptions.settings(by: client), requiresSecondFactor: false, by: client)
+            let grant = try await target.grant(
+                try await GrantOptions.settings(by: client), requiresSecondFactor: false, by: client)
             let advice = "'aws iam get-role --role-name \(target.name.asOneLine)' shows the trust policy"
             guard let role = try await target.role(by: client) else {
-                throw CommandFailure(description: "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
+                throw CommandFailure(
+                    description: "there is no role '\(target.name.asOneLine)'; 'aws iam list-roles' lists the roles")
             }
             guard let policy = grant.removing(from: role.policy) else {
                 throw CommandFailure(description: "the role has no such grant, so nothing was changed; \(advice)")
@@ -79,7 +86,9 @@ extension SignInCommands {
             options.show(
                 Change(role: role.arn, changed: true, created: false),
                 "Removed the grant. Credentials that were issued by it expire within 15 minutes.\n")
-            if grant.isMentioned(in: policy) { FileHandles.printToStandardError("Another statement has the same name in it: \(advice).") }
+            if grant.isMentioned(in: policy) {
+                FileHandles.printToStandardError("Another statement has the same name in it: \(advice).")
+            }
         }
     }
 
@@ -98,19 +107,28 @@ struct GrantOptions: ParsableArguments {
     var email: String?
     @Option(help: "Everybody with a verified address in this domain.")
     var domain: String?
-    @Option(name: .customLong("role"), help: ArgumentHelp("The name of a role in the caller's account.", valueName: "role"))
+    @Option(
+        name: .customLong("role"), help: ArgumentHelp("The name of a role in the caller's account.", valueName: "role"))
     var name: String
 
-    private var grantee: TrustGrant.GrantSubject { group.map { .group($0) } ?? email.map { .email($0) } ?? .domain(domain ?? "") }
+    private var grantee: TrustGrant.GrantSubject {
+        group.map { .group($0) } ?? email.map { .email($0) } ?? .domain(domain ?? "")
+    }
 
     /// Describes the grantee, for use at the start of a sentence.
-    var granteeDescription: String { (group.map { "Members of \($0)" } ?? email ?? "Everybody with an address at \(domain ?? "")").asOneLine }
+    var granteeDescription: String {
+        (group.map { "Members of \($0)" } ?? email ?? "Everybody with an address at \(domain ?? "")").asOneLine
+    }
 
     func validate() throws {
         let given = [group, email, domain].compactMap { $0 }
         guard given.count == 1 else { throw ValidationError("Give one of --group, --email and --domain.") }
-        guard !given[0].isEmpty, !given[0].contains("*") else { throw ValidationError("Give one exact name, without wildcards.") }
-        if let email, !email.isVisibleASCII || email.split(separator: "@").count != 2 || email.count(where: { $0 == "@" }) != 1 {
+        guard !given[0].isEmpty, !given[0].contains("*") else {
+            throw ValidationError("Give one exact name, without wildcards.")
+        }
+        if let email,
+            !email.isVisibleASCII || email.split(separator: "@").count != 2 || email.count(where: { $0 == "@" }) != 1
+        {
             throw ValidationError("--email takes an address in ASCII, like alice@example.org.")
         }
         if let domain, !domain.utf8.allSatisfy(CharacterSet128(CharacterSet128.alphanumerics + "-.").contains) {
@@ -121,16 +139,24 @@ struct GrantOptions: ParsableArguments {
     static func settings(by client: CommandClient) async throws -> SignInSettings {
         var json = JSONWriter()
         try await client.call(DescribeSignIn.name, [:]).write(to: &json)
-        let answer = try JSONText.value(DescribeSignIn.Answer.self, from: SecretBytes(copying: json.finish().readableBytesSpan))
+        let answer = try JSONText.value(
+            DescribeSignIn.Answer.self, from: SecretBytes(copying: json.finish().readableBytesSpan))
         guard let settings = answer.settings else {
-            throw CommandFailure(description: "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
+            throw CommandFailure(
+                description:
+                    "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
         }
         return settings
     }
 
-    func grant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: CommandClient) async throws -> TrustGrant {
-        let fields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard fields.count > 4 else { throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url") }
+    func grant(_ settings: SignInSettings, requiresSecondFactor: Bool, by client: CommandClient) async throws
+        -> TrustGrant
+    {
+        let fields = try await client.callerARN().split(separator: ":", omittingEmptySubsequences: false).map(
+            String.init)
+        guard fields.count > 4 else {
+            throw CommandFailure(description: "the endpoint does not say who calls it; check --endpoint-url")
+        }
         let provider = settings.providerARN(account: fields[4], partition: fields[1])
         return TrustGrant(grantee: grantee, provider: provider, requiresSecondFactor: requiresSecondFactor)
     }
@@ -141,7 +167,9 @@ struct GrantOptions: ParsableArguments {
         guard let arn = answer.text("Arn") else { return nil }
         let text = String(decoding: answer.text("AssumeRolePolicyDocument")?.percentDecoded ?? [], as: UTF8.self)
         guard let policy = try? JSONReader.read(text.utf8.span.bytes) else {
-            throw CommandFailure(description: "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'")
+            throw CommandFailure(
+                description: "the role's trust policy cannot be read; write it with 'aws iam update-assume-role-policy'"
+            )
         }
         return (arn, text, policy)
     }

@@ -19,7 +19,10 @@ extension SignInCommands {
 
         @Option(help: "The name of the profile.")
         var name = "conclave"
-        @Option(help: ArgumentHelp("Where people keep the cluster's CA on their machines. (default: they trust their system's)", valueName: "file"))
+        @Option(
+            help: ArgumentHelp(
+                "Where people keep the cluster's CA on their machines. (default: they trust their system's)",
+                valueName: "file"))
         var caPath: String?
         @Option(help: "The program that people sign in with, for 'credential_process' of the second profile.")
         var helper = Helper.aws
@@ -28,11 +31,16 @@ extension SignInCommands {
         func run() async throws {
             let name = try RawSetting(text: name, origin: "--name").parse(SharedConfig.profileName)
             if let caPath, caPath.isEmpty || caPath.hasPrefix("~") || caPath != caPath.asOneLine.trimmed {
-                throw CommandFailure(description: "--ca-path takes a full path on one line, without '~', which AWS's tools do not expand")
+                throw CommandFailure(
+                    description: "--ca-path takes a full path on one line, without '~', which AWS's tools do not expand"
+                )
             }
             let answer = try await options.connect().send(DescribeSignIn())
             guard let settings = answer.settings else {
-                throw CommandFailure(description: "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node")
+                throw CommandFailure(
+                    description:
+                        "sign-in is not enabled in \(answer.region); an operator runs 'conclave sign-in enable' on a node"
+                )
             }
             let endpoint = try RawSetting(text: settings.publicUrl, origin: "the public URL").parse(APIEndpoint.parse)
             let common = """

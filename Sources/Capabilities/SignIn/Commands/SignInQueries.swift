@@ -56,11 +56,14 @@ struct ListSignInSessions: AdminQuery {
 
     func answer(for viewer: Viewer, on node: NodeContext) async throws -> Answer {
         let last = try nextToken.map { token in
-            guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else { throw OperatorError("next_token is not from this list") }
+            guard let id = Base64URL.decode(token.utf8.span.bytes), id.count <= 64 else {
+                throw OperatorError("next_token is not from this list")
+            }
             return id
         }
         try await node.member.handle.catchUpUnlessStalled()
-        let sessions = try node.store.signIns(at: node.member.handle.now, after: last, limit: Self.pageSize) { session in
+        let sessions = try node.store.signIns(at: node.member.handle.now, after: last, limit: Self.pageSize) {
+            session in
             viewer.sees(session.role.account) && person.map(session.person.hasName) ?? true
         }
         return Answer(
@@ -85,7 +88,9 @@ struct SignInSessionSummary: Codable, Sendable {
     let endsAt: String
 
     init(_ session: SignInSession) {
-        func text(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z" }
+        func text(_ time: Timestamp) -> String {
+            UTCTime(millisecondsSince1970: time.millisecondsSince1970).text.prefix(19) + "Z"
+        }
         person = session.person.name
         subject = session.person.subject
         email = session.person.email

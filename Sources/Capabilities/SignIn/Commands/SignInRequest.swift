@@ -41,7 +41,8 @@ enum SignInRequest: AdminRequest {
     var auditFields: AuditFields? {
         switch self {
         case .enable(let settings, _, let reach, _):
-            var fields = AuditFields(.write, "EnableSignIn", ["hosts": reach.hosts.isEmpty ? nil : reach.hosts.joined(separator: " ")])
+            var fields = AuditFields(
+                .write, "EnableSignIn", ["hosts": reach.hosts.isEmpty ? nil : reach.hosts.joined(separator: " ")])
             fields.add(.parameters, String(decoding: JSONText.bytes(settings), as: UTF8.self))
             return fields
         case .disable: return AuditFields(.write, "DisableSignIn")
@@ -60,29 +61,39 @@ enum SignInRequest: AdminRequest {
         case .enable(let settings, let secret, let reach, let isForced):
             try settings.check(allowsShortSessions: services.takesShortSchedules)
             let wrapped = secret.map {
-                store.keyring.wrapCredential(SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
+                store.keyring.wrapCredential(
+                    SecretBytes(copying: $0.utf8.span.bytes), accessKeyID: StoredSignInSettings.secretID, account: "")
             }
             let previous = try store.signInSettings()
-            if let previous, !previous.isSameClient(as: settings), !isForced { try await Self.verifyProvider(settings, secret: secret, reach, services) }
+            if let previous, !previous.isSameClient(as: settings), !isForced {
+                try await Self.verifyProvider(settings, secret: secret, reach, services)
+            }
             let endedCount = previous?.isSameClient(as: settings) == false ? sessions.count : 0
-            let warning = previous?.issuer == settings.issuer ? nil : try GrantSummary(issuer: settings.issuer, services).warning
+            let warning =
+                previous?.issuer == settings.issuer ? nil : try GrantSummary(issuer: settings.issuer, services).warning
             try await providers.allowForSignIn(settings.issuer, reach)
             try await change(.configure(StoredSignInSettings(settings: settings, wrappedSecret: wrapped)), on: node)
             try await providers.releaseSignInIssuers(except: settings.issuer, services.identities)
-            return AdminHandler.Answer(json: Enabled(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
+            return AdminHandler.Answer(
+                json: Enabled(redirectUrl: settings.redirectURL, endedSessions: endedCount, warning: warning))
         case .disable:
             if try store.signInSettings() != nil { try await change(.configure(nil), on: node) }
             try await providers.releaseSignInIssuers(except: nil, services.identities)
             return AdminHandler.Answer(json: Ended(endedSessions: sessions.count, otherRegions: regions))
         case .end(let name):
-            guard (1...255).contains(name.utf8.count) else { throw OperatorError("name the person as 'conclave sign-in sessions' shows them") }
+            guard (1...255).contains(name.utf8.count) else {
+                throw OperatorError("name the person as 'conclave sign-in sessions' shows them")
+            }
             if try store.signInSettings() != nil { try await change(.endPerson(name), on: node) }
             let people = sessions.map(\.person).filter { $0.hasName(name) }
             let subjects = Set(people.map(\.subject))
             // Until the cluster upgrade is finished, `apply` matches only verified names, so each subject is also ended
             // explicitly.
-            if try store.level() < .v0_10 { for subject in subjects { try await change(.endPerson(subject), on: node) } }
-            var ended = Ended(endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
+            if try store.level() < .v0_10 {
+                for subject in subjects { try await change(.endPerson(subject), on: node) }
+            }
+            var ended = Ended(
+                endedSessions: sessions.count { subjects.contains($0.person.subject) }, otherRegions: regions)
             ended.people = Set(people.map(\.name)).sorted()
             if subjects.isEmpty { ended.similarNames = try store.signInNames(near: name, in: nil, at: services.now()) }
             return AdminHandler.Answer(json: ended)
@@ -91,7 +102,9 @@ enum SignInRequest: AdminRequest {
 
     /// Throws unless the issuer's discovery works and the issuer accepts the client. An issuer that is already allowed
     /// is contacted under its existing rule, which a failed test must not change.
-    private static func verifyProvider(_ settings: SignInSettings, secret: String?, _ reach: ProviderConnectionSettings, _ services: Services) async throws {
+    private static func verifyProvider(
+        _ settings: SignInSettings, secret: String?, _ reach: ProviderConnectionSettings, _ services: Services
+    ) async throws {
         let providers = services.state.component(IdentityProviders.self)
         let issuer = settings.issuer
         if try !providers.allows(issuer) { try await providers.allowForSignIn(issuer, reach) }
@@ -108,8 +121,10 @@ enum SignInRequest: AdminRequest {
             if check.result == .failed { failure = "client fails: \(check.detail)" }
         }
         guard let failure else { return }
-        try await providers.releaseSignInIssuers(except: try services.state.store.signInSettings()?.issuer, services.identities)
-        throw OperatorError("the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
+        try await providers.releaseSignInIssuers(
+            except: try services.state.store.signInSettings()?.issuer, services.identities)
+        throw OperatorError(
+            "the settings and sessions are kept, because the new \(failure.asOneLine) (--force skips this test)")
     }
 
     /// Returns once every reachable node has applied the command, so that even stale reads see the change.

@@ -36,15 +36,21 @@ struct TrustGrant: Equatable {
         }
     }
 
-    private var conditionOperator: String { if case .group = grantee { "ForAnyValue:StringEquals" } else { "StringEquals" } }
+    private var conditionOperator: String {
+        if case .group = grantee { "ForAnyValue:StringEquals" } else { "StringEquals" }
+    }
 
     private func statement(for values: [String], sid: JSONValue? = nil) -> JSONValue {
         var flags: [(String, JSONValue)] = [("conclave:SignIn", .string("true"))]
         if requiresSecondFactor { flags.append(("aws:MultiFactorAuthPresent", .string("true"))) }
         let list = values.count == 1 ? JSONValue.string(values[0]) : .array(values.map(JSONValue.string))
         let members: [(String, JSONValue)] = [
-            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])), ("Action", .string(RoleTrustCheck.action.name)),
-            ("Condition", Self.object([("Bool", Self.object(flags)), (conditionOperator, Self.object([(conditionKey, list)]))])),
+            ("Effect", .string("Allow")), ("Principal", Self.object([("Federated", .string(provider))])),
+            ("Action", .string(RoleTrustCheck.action.name)),
+            (
+                "Condition",
+                Self.object([("Bool", Self.object(flags)), (conditionOperator, Self.object([(conditionKey, list)]))])
+            ),
         ]
         return Self.object((sid.map { [("Sid", $0)] } ?? []) + members)
     }
@@ -53,18 +59,24 @@ struct TrustGrant: Equatable {
     /// - Returns: The policy with this grant replacing any other for the same grantee, from any issuer; nil if no
     ///   change is needed.
     func adding(to policy: JSONValue?) throws(CommandFailure) -> String? {
-        let existing = Self.statements(of: policy).compactMap(parseStatement).filter { $0.values.contains(conditionValue) }.map(\.grant)
+        let existing = Self.statements(of: policy).compactMap(parseStatement).filter {
+            $0.values.contains(conditionValue)
+        }.map(\.grant)
         if existing == [self] { return nil }
         guard requiresSecondFactor || !existing.contains(where: \.requiresSecondFactor) else {
-            throw CommandFailure(description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
+            throw CommandFailure(
+                description: "this grant requires a second factor; to drop that, run 'conclave sign-in revoke' first")
         }
         // The older policy version has no variables, so upgrading it could change the meaning of the other statements.
         guard policy == nil || policy?["Version"]?.text == "2012-10-17" || !conditionValue.contains("${") else {
-            throw CommandFailure(description: "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
+            throw CommandFailure(
+                description: "a name with '${' needs a trust policy of the Version 2012-10-17; change the role's first")
         }
         var statements = removingGrantee(Self.statements(of: policy)).filter { !Self.isPlaceholder($0) }
         // A statement with a `Sid` was written by hand, so the grant is never merged into it.
-        let shared = statements.firstIndex { $0["Sid"] == nil && parseStatement($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true }
+        let shared = statements.firstIndex {
+            $0["Sid"] == nil && parseStatement($0).map { $0.grant == self && $0.values.count < Self.valuesMax } == true
+        }
         if let shared {
             statements[shared] = statement(for: (parseStatement(statements[shared])?.values ?? []) + [conditionValue])
         } else {
@@ -76,7 +88,9 @@ struct TrustGrant: Equatable {
     /// - Returns: The policy without this grant, from any issuer; nil if the policy has no such grant.
     func removing(from policy: JSONValue) -> String? {
         let statements = Self.statements(of: policy)
-        guard statements.compactMap(parseStatement).contains(where: { $0.values.contains(conditionValue) }) else { return nil }
+        guard statements.compactMap(parseStatement).contains(where: { $0.values.contains(conditionValue) }) else {
+            return nil
+        }
         let kept = removingGrantee(statements)
         return Self.text(of: policy, with: kept.isEmpty ? [Self.placeholder] : kept)
     }
@@ -86,7 +100,9 @@ struct TrustGrant: Equatable {
 
     private func removingGrantee(_ statements: [JSONValue]) -> [JSONValue] {
         statements.compactMap { statement in
-            guard let (grant, values) = parseStatement(statement), values.contains(conditionValue) else { return statement }
+            guard let (grant, values) = parseStatement(statement), values.contains(conditionValue) else {
+                return statement
+            }
             let others = values.filter { $0 != conditionValue }
             return others.isEmpty ? nil : grant.statement(for: others, sid: statement["Sid"])
         }
@@ -104,17 +120,25 @@ struct TrustGrant: Equatable {
         return nil
     }
 
-    static func providers(of statement: JSONValue) -> [String] { list(statement["Principal"]?["Federated"]).compactMap(\.text) }
+    static func providers(of statement: JSONValue) -> [String] {
+        list(statement["Principal"]?["Federated"]).compactMap(\.text)
+    }
 
     /// A statement without effect, needed because IAM rejects a policy with no statements.
     private static let placeholder = object([
-        ("Sid", .string("NobodyIsGranted")), ("Effect", .string("Deny")), ("Principal", object([("AWS", .string("*"))])),
-        ("Action", .string(RoleTrustCheck.action.name)), ("Condition", object([("Null", object([("aws:CurrentTime", .string("true"))]))])),
+        ("Sid", .string("NobodyIsGranted")), ("Effect", .string("Deny")),
+        ("Principal", object([("AWS", .string("*"))])),
+        ("Action", .string(RoleTrustCheck.action.name)),
+        ("Condition", object([("Null", object([("aws:CurrentTime", .string("true"))]))])),
     ])
 
-    private static func isPlaceholder(_ statement: JSONValue) -> Bool { normalized(statement) == normalized(placeholder) }
+    private static func isPlaceholder(_ statement: JSONValue) -> Bool {
+        normalized(statement) == normalized(placeholder)
+    }
 
-    private static func object(_ members: [(String, JSONValue)]) -> JSONValue { .object(members.map { JSONMember(name: $0, value: $1) }) }
+    private static func object(_ members: [(String, JSONValue)]) -> JSONValue {
+        .object(members.map { JSONMember(name: $0, value: $1) })
+    }
 
     static func statements(of policy: JSONValue?) -> [JSONValue] { list(policy?["Statement"]) }
 
@@ -136,16 +160,21 @@ struct TrustGrant: Equatable {
         var json = JSONWriter()
         value.write(to: &json)
         // IAM accepts characters beyond U+00FF only as escapes.
-        return String(buffer: json.finish()).unicodeScalars.map { $0.value > 0xFF ? JSONEscape.byNumber($0) : String($0) }.joined()
+        return String(buffer: json.finish()).unicodeScalars.map {
+            $0.value > 0xFF ? JSONEscape.byNumber($0) : String($0)
+        }.joined()
     }
 
     /// Returns a canonical form that ignores `Sid`, ordering and one-element lists, since Terraform writes statements
     /// that differ in those ways.
     private static func normalized(_ value: JSONValue) -> String {
         switch value {
-        case .array(let values): values.count == 1 ? normalized(values[0]) : "[\(values.map(normalized).sorted().joined(separator: ","))]"
+        case .array(let values):
+            values.count == 1 ? normalized(values[0]) : "[\(values.map(normalized).sorted().joined(separator: ","))]"
         case .object(let members):
-            "{" + members.filter { $0.name != "Sid" }.map { "\(text(.string($0.name))):\(normalized($0.value))" }.sorted().joined(separator: ",")
+            "{"
+                + members.filter { $0.name != "Sid" }.map { "\(text(.string($0.name))):\(normalized($0.value))" }
+                .sorted().joined(separator: ",")
                 + "}"
         case .bool(let flag): text(.string("\(flag)"))
         case .null, .number, .string, .secret: text(value)

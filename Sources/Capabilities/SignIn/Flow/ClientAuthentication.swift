@@ -12,10 +12,14 @@ enum ClientAuthentication: Sendable {
     /// Returns the methods in the order in which to try them.
     ///
     /// - Parameter lastAccepted: The method that the provider last accepted.
-    static func order(id: String, secret: String?, _ discovery: DiscoveryDocument, lastAccepted: Self?) -> (first: Self, others: [Self]) {
+    static func order(id: String, secret: String?, _ discovery: DiscoveryDocument, lastAccepted: Self?) -> (
+        first: Self, others: [Self]
+    ) {
         guard let secret else { return (.post, []) }
         let listed = discovery.list("token_endpoint_auth_methods_supported") ?? []
-        let first = lastAccepted ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
+        let first =
+            lastAccepted
+            ?? (listed.contains("client_secret_basic") || !listed.contains("client_secret_post") ? .basic : .post)
         let all: [Self] = [.basic, .post] + ((id + secret).percentEncoded == id + secret ? [] : [.unencodedBasic])
         return (first, all.filter { $0 != first })
     }

@@ -44,7 +44,10 @@ struct CodeRedemptionLimiter: Sendable {
 
     /// Pool 0 is for networks without unrefunded charges, and pool 1 is for all networks. Their combined rate stays
     /// well below the limit of the node's HTTP client for providers.
-    private var pools = [TokenBucket(burst: 20, refillInterval: .milliseconds(125)), TokenBucket(burst: 20, refillInterval: .milliseconds(250))]
+    private var pools = [
+        TokenBucket(burst: 20, refillInterval: .milliseconds(125)),
+        TokenBucket(burst: 20, refillInterval: .milliseconds(250)),
+    ]
     private var usages: [Requester: Usage] = [:]
 
     /// - Returns: Nil if the limit is reached and the provider must not be called.
@@ -69,5 +72,7 @@ struct CodeRedemptionLimiter: Sendable {
         usages[charge.requester] = usage.count == 0 ? nil : usage
     }
 
-    mutating func removeExpiredUsage(at now: ContinuousClock.Instant) { usages = usages.filter { now < ($1.bucket.fullAt ?? now) + Self.retention } }
+    mutating func removeExpiredUsage(at now: ContinuousClock.Instant) {
+        usages = usages.filter { now < ($1.bucket.fullAt ?? now) + Self.retention }
+    }
 }

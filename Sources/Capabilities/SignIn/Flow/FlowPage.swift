@@ -15,7 +15,8 @@ struct RoleChoice {
 /// An HTML page of the sign-in flow, in the console's style. It contains no scripts.
 struct FlowPage {
     static let commonHeaders = [
-        HTTPHeader("Cache-Control", "no-store"), HTTPHeader("X-Content-Type-Options", "nosniff"), HTTPHeader("Referrer-Policy", "no-referrer"),
+        HTTPHeader("Cache-Control", "no-store"), HTTPHeader("X-Content-Type-Options", "nosniff"),
+        HTTPHeader("Referrer-Policy", "no-referrer"),
         HTTPHeader("Cross-Origin-Resource-Policy", "same-origin"),
     ]
 
@@ -48,13 +49,15 @@ struct FlowPage {
             </html>
 
             """
-        let policy = "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action \(formAction); frame-ancestors 'none'"
+        let policy =
+            "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action \(formAction); frame-ancestors 'none'"
         let headers = [
             HTTPHeader("Content-Security-Policy", policy), HTTPHeader("X-Frame-Options", "DENY"),
             HTTPHeader("Cross-Origin-Opener-Policy", "same-origin"),
         ]
         return HTTPResponse(
-            status: status, contentType: "text/html; charset=utf-8", headers: Self.commonHeaders + headers, body: ByteBuffer(string: document.html),
+            status: status, contentType: "text/html; charset=utf-8", headers: Self.commonHeaders + headers,
+            body: ByteBuffer(string: document.html),
             isUnauthenticated: status != 200)
     }
 
@@ -73,7 +76,8 @@ struct FlowPage {
             <span>\(role.name) <small>Account \(role.account.description)</small></span></label>
             """
         }
-        let other: Markup = #"<label class="field stack">You have more roles. To use another, enter its ARN<input name="other"></label>"#
+        let other: Markup =
+            #"<label class="field stack">You have more roles. To use another, enter its ARN<input name="other"></label>"#
         let content: Markup = """
             \(markup: warning(for: authorization))
             <dl class="facts">
@@ -96,7 +100,9 @@ struct FlowPage {
 
     private static func warning(for authorization: OAuthAuthorizationRequest) -> Markup {
         guard authorization.client != .console else { return "" }
-        let place = authorization.loopbackOrigin.map { "on this computer (\($0.dropFirst("http://".count)))" } ?? "on another computer"
+        let place =
+            authorization.loopbackOrigin.map { "on this computer (\($0.dropFirst("http://".count)))" }
+            ?? "on another computer"
         return """
             <div class="notice stack warn"><p><strong>A command line \(place) asks to act as you.</strong></p>
             <p>Continue only if you have just run <code>aws login</code> or <code>conclave login</code> yourself. \
@@ -113,10 +119,12 @@ struct FlowPage {
         return FlowPage(title: "Copy the code", content: content)
     }
 
-    static let cancelled = FlowPage(title: "Sign-in cancelled", content: "<p>The command line got no access. Stop it with Ctrl-C.</p>")
+    static let cancelled = FlowPage(
+        title: "Sign-in cancelled", content: "<p>The command line got no access. Stop it with Ctrl-C.</p>")
 
     /// - Parameter authorization: Nil unless the client's request is known and its redirect URI is allowed.
-    static func refusal(_ message: String, for authorization: OAuthAuthorizationRequest?, restart: String?) -> FlowPage {
+    static func refusal(_ message: String, for authorization: OAuthAuthorizationRequest?, restart: String?) -> FlowPage
+    {
         var links: [Markup] = restart.map { [#"<a href="\#($0)">Try again</a>"#] } ?? []
         if authorization?.client == .sameDevice, let location = authorization?.cancelLocation {
             links.append(#"<a href="\#(location)">Cancel the sign-in</a>"#)

@@ -29,10 +29,11 @@ struct FlowRefusal: Error, Equatable {
     /// True if a forged code could have caused this failure, even though the reason blames the provider.
     var mayBeCallersFault = false
 
-    init(_ reason: Reason, _ message: String, cause: String? = nil) { 
-    self.reason = reason
-    self.message = message
-    self.cause = cause }
+    init(_ reason: Reason, _ message: String, cause: String? = nil) {
+        self.reason = reason
+        self.message = message
+        self.cause = cause
+    }
 
     init(_ error: any Error) {
         switch error {
@@ -63,13 +64,21 @@ struct FlowRefusal: Error, Equatable {
         }
     }
 
-    private static let advice = "Try again. If it fails again, ask an operator to run 'conclave sign-in check' and to read the node's log."
+    private static let advice =
+        "Try again. If it fails again, ask an operator to run 'conclave sign-in check' and to read the node's log."
 
-    static let tooManyAttempts = Self(.tooManyAttempts, "There are too many sign-ins right now. Wait a few seconds, and reload this page.")
+    static let tooManyAttempts = Self(
+        .tooManyAttempts, "There are too many sign-ins right now. Wait a few seconds, and reload this page.")
 
-    static func invalid(_ problem: String) -> Self { Self(.invalidRequest, "\(problem) Start again from the console, or with 'aws login'.") }
-    static func provider(_ sentence: String, cause: String) -> Self { Self(.providerFailed, "\(sentence) \(advice)", cause: cause) }
-    static func invalidProviderResponse(_ cause: String) -> Self { provider("The provider's answer cannot be used.", cause: cause) }
+    static func invalid(_ problem: String) -> Self {
+        Self(.invalidRequest, "\(problem) Start again from the console, or with 'aws login'.")
+    }
+    static func provider(_ sentence: String, cause: String) -> Self {
+        Self(.providerFailed, "\(sentence) \(advice)", cause: cause)
+    }
+    static func invalidProviderResponse(_ cause: String) -> Self {
+        provider("The provider's answer cannot be used.", cause: cause)
+    }
     static func invalidIDToken(_ problem: String) -> Self {
         Self(.invalidIDToken, "The provider's ID token \(problem). \(advice)", cause: "the ID token \(problem)")
     }
@@ -89,12 +98,14 @@ struct FlowRefusal: Error, Equatable {
     /// The error as AWS's sign-in service would report it. The AWS CLI picks its advice based on `error`.
     var awsError: (status: UInt16, type: String, error: String) {
         switch reason {
-        case .invalidRequest, .wrongState, .wrongVerifier, .invalidProof: (400, "ValidationException", "INVALID_REQUEST")
+        case .invalidRequest, .wrongState, .wrongVerifier, .invalidProof:
+            (400, "ValidationException", "INVALID_REQUEST")
         case .expiredCode: (401, "AccessDeniedException", "AUTHCODE_EXPIRED")
         case .disabled, .ended, .wrongKey: (401, "AccessDeniedException", "TOKEN_EXPIRED")
         case .notAdmitted: (401, "AccessDeniedException", "INSUFFICIENT_PERMISSIONS")
         case .tooManyAttempts: (429, "TooManyRequestsError", "INVALID_REQUEST")
-        case .providerRefused, .providerFailed, .invalidIDToken, .unavailable: (500, "InternalServerException", "server_error")
+        case .providerRefused, .providerFailed, .invalidIDToken, .unavailable:
+            (500, "InternalServerException", "server_error")
         }
     }
 }

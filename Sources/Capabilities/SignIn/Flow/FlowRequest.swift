@@ -24,7 +24,9 @@ struct FlowRequest: Sendable {
 
     init(_ request: borrowing HTTPRequest, knownHosts: [String]) {
         query = request.query
-        body = request.bodyByteCount > Self.bodyByteCountMax ? "" : request.withBody { $0.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
+        body =
+            request.bodyByteCount > Self.bodyByteCountMax
+            ? "" : request.withBody { $0.withUnsafeBytes { String(decoding: $0, as: UTF8.self) } }
         dpopProof = request.header("dpop")
         cookies = request.header("cookie") ?? ""
         origin = SignInOrigin(address: request.remoteAddress?.addressText, userAgent: request.header("user-agent"))
@@ -84,5 +86,7 @@ struct FormFields {
     /// Returns nil if the parameter is missing or empty.
     subscript(name: String) -> String? { values[name].flatMap { $0.isEmpty ? nil : $0 } }
 
-    static func text(_ fields: KeyValuePairs<String, String>) -> String { fields.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&") }
+    static func text(_ fields: KeyValuePairs<String, String>) -> String {
+        fields.map { "\($0)=\($1.percentEncoded)" }.joined(separator: "&")
+    }
 }

@@ -19,12 +19,18 @@ extension FlowStep {
         let settings = try await currentSettings()
         let clientRequest: OAuthAuthorizationRequest
         if let sealed = query["request"] {
-            guard let opened = try await open(OAuthAuthorizationRequest.self, sealed, settings) else { throw FlowRefusal.invalid("The link has expired.") }
+            guard let opened = try await open(OAuthAuthorizationRequest.self, sealed, settings) else {
+                throw FlowRefusal.invalid("The link has expired.")
+            }
             clientRequest = opened
         } else {
-            clientRequest = try OAuthAuthorizationRequest(query, publicUrl: settings.publicUrl, confirmationURLs: request.urls(of: FlowPath.confirmation, settings))
+            clientRequest = try OAuthAuthorizationRequest(
+                query, publicUrl: settings.publicUrl,
+                confirmationURLs: request.urls(of: FlowPath.confirmation, settings))
             // The provider sends the browser back to the public URL, so the cookie must be set there.
-            if request.baseURL != settings.publicUrl { return FlowPage.redirect(to: try restartURL(clientRequest, settings)) }
+            if request.baseURL != settings.publicUrl {
+                return FlowPage.redirect(to: try restartURL(clientRequest, settings))
+            }
         }
         authorization = clientRequest
         // Sign-ins in several tabs share the cookie.
@@ -32,8 +38,11 @@ extension FlowStep {
         let cookie = Base64URL.encode(existingCookie.flatMap { $0.count == 32 ? $0 : nil } ?? SecureRandom.bytes(32))
         let state = StateTicket(clientRequest, browser: cookie.sha256)
         let sealed = try seal(state, settings, seconds: Self.stateSeconds)
-        var response = FlowPage.redirect(to: try await RelyingParty(settings: settings, services: services).location(for: state, sealed: sealed))
-        response.headers.append(Self.setCookieHeader(Self.browserCookie, cookie, seconds: Self.stateSeconds + Person.validMilliseconds / 1_000))
+        var response = FlowPage.redirect(
+            to: try await RelyingParty(settings: settings, services: services).location(for: state, sealed: sealed))
+        response.headers.append(
+            Self.setCookieHeader(
+                Self.browserCookie, cookie, seconds: Self.stateSeconds + Person.validMilliseconds / 1_000))
         return response
     }
 
@@ -45,14 +54,21 @@ extension FlowStep {
         try checkBrowser(is: state.browser)
         authorization = state.authorization
         // RFC 9207.
-        guard query["iss"] ?? settings.issuer == settings.issuer else { throw FlowRefusal.invalid("The answer comes from another provider.") }
+        guard query["iss"] ?? settings.issuer == settings.issuer else {
+            throw FlowRefusal.invalid("The answer comes from another provider.")
+        }
         guard query["error"] == nil, let code = query["code"] else {
             let error = RelyingParty.errorName(query["error"]) ?? "no code"
-            throw FlowRefusal(.providerRefused, "The provider did not sign you in (\(error)). Try again, or ask its administrator for access.")
+            throw FlowRefusal(
+                .providerRefused,
+                "The provider did not sign you in (\(error)). Try again, or ask its administrator for access.")
         }
 
-        let visitor = request.cookie(Self.visitorCookie).flatMap { signInService.seal.open(ReturningUserTicket.self, $0, under: settings, at: services.now()) }
-        guard let charge = site.chargeRedemption(as: visitor.map { .person($0.person) } ?? .network(request.network)) else { throw FlowRefusal.tooManyAttempts }
+        let visitor = request.cookie(Self.visitorCookie).flatMap {
+            signInService.seal.open(ReturningUserTicket.self, $0, under: settings, at: services.now())
+        }
+        guard let charge = site.chargeRedemption(as: visitor.map { .person($0.person) } ?? .network(request.network))
+        else { throw FlowRefusal.tooManyAttempts }
         let person = try await RelyingParty(settings: settings, services: services).person(for: code, state)
         site.failures.withLock { $0.recordSuccess() }
         let (roles, hasMore) = try await signInService.roles(for: person, from: request.origin)
@@ -60,7 +76,9 @@ extension FlowStep {
         site.refundRedemption(charge)
 
         let ticket = try seal(RoleChoiceTicket(state, person), settings, seconds: Person.validMilliseconds / 1_000)
-        let choice = RoleChoice(person: person.name, roles: roles, hasMore: hasMore, address: request.origin.address, region: services.scope.region)
+        let choice = RoleChoice(
+            person: person.name, roles: roles, hasMore: hasMore, address: request.origin.address,
+            region: services.scope.region)
         var response = FlowPage.roles(choice, for: state.authorization, ticket: ticket).response()
         let cookie = try seal(ReturningUserTicket(person), settings, seconds: Self.visitorSeconds)
         response.headers.append(Self.setCookieHeader(Self.visitorCookie, cookie, seconds: Self.visitorSeconds))
@@ -75,12 +93,20 @@ extension FlowStep {
         try checkBrowser(is: choice.browser)
         let clientRequest = choice.authorization
         authorization = clientRequest
-        guard form["cancel"] == nil else { return clientRequest.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response() }
+        guard form["cancel"] == nil else {
+            return clientRequest.cancelLocation.map { FlowPage.redirect(to: $0) } ?? FlowPage.cancelled.response()
+        }
         guard let role = form["other"] ?? form["role"] else { throw FlowRefusal.invalid("No role was chosen.") }
-        let offer = try await signInService.offer(role, to: choice.person, client: clientRequest.client.name, from: request.origin)
-        let code = try signInService.seal.seal(CodeTicket(session: offer.id, clientRequest), under: settings, until: offer.endsAt)
-        if let location = clientRequest.location(with: "code", code) { return FlowPage.redirect(to: location, isFromStranger: false) }
-        return FlowPage.code(FormFields.text(["state": clientRequest.state, "code": code]).base64, role: offer.role.name).response()
+        let offer = try await signInService.offer(
+            role, to: choice.person, client: clientRequest.client.name, from: request.origin)
+        let code = try signInService.seal.seal(
+            CodeTicket(session: offer.id, clientRequest), under: settings, until: offer.endsAt)
+        if let location = clientRequest.location(with: "code", code) {
+            return FlowPage.redirect(to: location, isFromStranger: false)
+        }
+        return FlowPage.code(
+            FormFields.text(["state": clientRequest.state, "code": code]).base64, role: offer.role.name
+        ).response()
     }
 
     func page(for refusal: FlowRefusal) -> HTTPResponse {
@@ -95,7 +121,9 @@ extension FlowStep {
 
     private func checkBrowser(is expected: Digest) throws(FlowRefusal) {
         guard request.cookie(Self.browserCookie)?.sha256 == expected else {
-            throw FlowRefusal(.wrongState, "This sign-in began in another browser, or cookies are blocked here. Allow them, and sign in again.")
+            throw FlowRefusal(
+                .wrongState,
+                "This sign-in began in another browser, or cookies are blocked here. Allow them, and sign in again.")
         }
     }
 
@@ -104,10 +132,12 @@ extension FlowStep {
         HTTPHeader("Set-Cookie", "\(name)=\(value); Max-Age=\(seconds); Path=/; Secure; HttpOnly; SameSite=Lax")
     }
 
-    private static let expired = FlowRefusal(.wrongState, "This sign-in has expired, or did not begin here. Sign in again.")
+    private static let expired = FlowRefusal(
+        .wrongState, "This sign-in has expired, or did not begin here. Sign in again.")
 
     private static func noRole(_ person: Person) -> FlowRefusal {
-        let groups = person.groups.isEmpty ? "no groups" : person.groups.count == 1 ? "1 group" : "\(person.groups.count) groups"
+        let groups =
+            person.groups.isEmpty ? "no groups" : person.groups.count == 1 ? "1 group" : "\(person.groups.count) groups"
         let names = person.groups.isEmpty ? "" : ": " + person.groups.map { "'\($0)'" }.joined(separator: ", ")
         let address = person.email.map { "It has verified your address, \($0)." } ?? "It sent no verified address."
         let advice =
@@ -115,6 +145,8 @@ extension FlowStep {
             ? "If you should be in a group, ask an administrator to check your membership at the provider, and --groups-claim, --scope and "
                 + "--userinfo of 'conclave sign-in enable'. Otherwise ask for a grant ('conclave sign-in grant')."
             : "Ask an administrator to check your membership at the provider, and the grants ('conclave sign-in grant')."
-        return FlowRefusal(.notAdmitted, "No role admits \(person.name). The provider sent \(groups) for you\(names). \(address) \(advice)")
+        return FlowRefusal(
+            .notAdmitted,
+            "No role admits \(person.name). The provider sent \(groups) for you\(names). \(address) \(advice)")
     }
 }

@@ -29,11 +29,15 @@ extension FlowStep {
         switch members["grantType"]?.text {
         case "authorization_code":
             let id = try await session(ofCodeIn: members, client, settings)
-            let grant = try await signInService.begin(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
+            let grant = try await signInService.begin(
+                id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: idToken(grant, client, settings))
         case "refresh_token":
-            guard let id = try await session(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else { throw SignInFailure.ended }
-            let grant = try await signInService.renew(id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
+            guard let id = try await session(ofRefreshTokenIn: members, client, settings, for: "RenewSignIn") else {
+                throw SignInFailure.ended
+            }
+            let grant = try await signInService.renew(
+                id, binding: try thumbprint(for: FlowPath.token, settings), from: request.origin)
             return try response(grant, client, settings, idToken: nil)
         default: throw FlowRefusal.invalid("grantType must be authorization_code or refresh_token.")
         }
@@ -43,8 +47,12 @@ extension FlowStep {
     mutating func revoke() async throws -> HTTPResponse {
         let members = try jsonBody()
         let settings = try await currentSettings()
-        let id = try await session(ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
-        if let id { try await signInService.end(id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin) }
+        let id = try await session(
+            ofRefreshTokenIn: members, try FlowClient.named(members["clientId"]?.text), settings, for: "SignOut")
+        if let id {
+            try await signInService.end(
+                id, binding: try thumbprint(for: FlowPath.revoke, settings), from: request.origin)
+        }
         return Self.response(isFromStranger: id == nil) { _ in }
     }
 
@@ -69,17 +77,24 @@ extension FlowStep {
         return members
     }
 
-    private mutating func session(ofCodeIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings) async throws -> [UInt8] {
-        guard let text = members["code"]?.text, let redirect = members["redirectUri"]?.text, let verifier = members["codeVerifier"]?.text,
+    private mutating func session(ofCodeIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings)
+        async throws -> [UInt8]
+    {
+        guard let text = members["code"]?.text, let redirect = members["redirectUri"]?.text,
+            let verifier = members["codeVerifier"]?.text,
             (43...128).contains(verifier.utf8.count)
-        else { throw FlowRefusal.invalid("The request must have code, redirectUri, and a codeVerifier of 43 to 128 characters.") }
+        else {
+            throw FlowRefusal.invalid(
+                "The request must have code, redirectUri, and a codeVerifier of 43 to 128 characters.")
+        }
         guard let code = try await open(CodeTicket.self, text, settings) else { throw SignInFailure.usedOrExpired }
         session = (code.session, "SignIn")
         guard code.client == client, code.redirect == redirect.sha256 else {
             throw FlowRefusal.invalid("The code is for another client or redirect.")
         }
         guard code.challenge == verifier.sha256 else {
-            throw FlowRefusal(.wrongVerifier, "The code belongs to another sign-in: the verifier does not match. Sign in again.")
+            throw FlowRefusal(
+                .wrongVerifier, "The code belongs to another sign-in: the verifier does not match. Sign in again.")
         }
         return code.session
     }
@@ -87,7 +102,9 @@ extension FlowStep {
     private mutating func session(
         ofRefreshTokenIn members: JSONValue, _ client: FlowClient, _ settings: SignInSettings, for action: String
     ) async throws -> [UInt8]? {
-        guard let text = members["refreshToken"]?.text else { throw FlowRefusal.invalid("The request must have a refreshToken.") }
+        guard let text = members["refreshToken"]?.text else {
+            throw FlowRefusal.invalid("The request must have a refreshToken.")
+        }
         guard let token = try await open(RefreshTicket.self, text, settings) else { return nil }
         session = (token.session, action)
         guard token.client == client else { throw FlowRefusal.invalid("The refresh token is for another client.") }
@@ -95,15 +112,20 @@ extension FlowStep {
     }
 
     private func thumbprint(for path: String, _ settings: SignInSettings) throws(FlowRefusal) -> String {
-        try DPoPProof(request.dpopProof, urls: request.urls(of: path, settings), now: services.now().millisecondsSince1970 / 1_000).thumbprint
+        try DPoPProof(
+            request.dpopProof, urls: request.urls(of: path, settings), now: services.now().millisecondsSince1970 / 1_000
+        ).thumbprint
     }
 
     // MARK: Responses
 
-    private func response(_ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings, idToken: String?) throws -> HTTPResponse {
+    private func response(
+        _ grant: SignInService.Grant, _ client: FlowClient, _ settings: SignInSettings, idToken: String?
+    ) throws -> HTTPResponse {
         let session = grant.session
         let credentials = grant.credentials
-        let refreshToken = try signInService.seal.seal(RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
+        let refreshToken = try signInService.seal.seal(
+            RefreshTicket(session: session.id, client: client), under: settings, until: session.endsAt)
         return Self.response(isFromStranger: false) { json in
             json.object("accessToken") { json in
                 json.member("accessKeyId", credentials.accessKeyID)
@@ -130,7 +152,8 @@ extension FlowStep {
         let claims = JSONWriter.text { json in
             json.member("iss", settings.publicUrl)
             json.member("aud", client.id)
-            json.member("sub", "arn:\(scope.partition):sts:\(scope.region):\(role.account):assumed-role/\(role.name)/\(name)")
+            json.member(
+                "sub", "arn:\(scope.partition):sts:\(scope.region):\(role.account):assumed-role/\(role.name)/\(name)")
             json.member("arn", grant.arn)
             json.member("name", name)
             json.member("role", role.arn)
@@ -144,6 +167,7 @@ extension FlowStep {
         var json = JSONWriter(capacity: 4_096)
         json.object(members)
         return HTTPResponse(
-            status: 200, contentType: "application/json", headers: FlowPage.commonHeaders, body: json.finish(), isUnauthenticated: isFromStranger)
+            status: 200, contentType: "application/json", headers: FlowPage.commonHeaders, body: json.finish(),
+            isUnauthenticated: isFromStranger)
     }
 }

@@ -31,11 +31,13 @@ struct FlowStep {
     }
 
     func seal(_ ticket: some SignInTicket, _ settings: SignInSettings, seconds: Int64) throws -> String {
-        try signInService.seal.seal(ticket, under: settings, until: services.now().adding(milliseconds: seconds * 1_000))
+        try signInService.seal.seal(
+            ticket, under: settings, until: services.now().adding(milliseconds: seconds * 1_000))
     }
 
     /// - Returns: Nil if the ticket is missing or expired, or if this cluster did not seal it as that kind.
-    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String?, _ settings: SignInSettings) async throws -> Kind? {
+    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String?, _ settings: SignInSettings) async throws -> Kind?
+    {
         guard let text else { return nil }
         if let ticket = signInService.seal.open(kind, text, under: settings, at: services.now()) { return ticket }
         // Another node may have sealed the ticket with a key that this node has not applied yet.

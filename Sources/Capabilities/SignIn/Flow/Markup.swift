@@ -12,7 +12,11 @@ struct Markup: ExpressibleByStringInterpolation, Sendable {
 
         mutating func appendInterpolation(_ text: String) {
             for scalar in text.unicodeScalars {
-                if "<>&\"'".unicodeScalars.contains(scalar) { html += "&#\(scalar.value);" } else { html.unicodeScalars.append(scalar) }
+                if "<>&\"'".unicodeScalars.contains(scalar) {
+                    html += "&#\(scalar.value);"
+                } else {
+                    html.unicodeScalars.append(scalar)
+                }
             }
         }
     }

@@ -24,7 +24,9 @@ enum FlowClient: UInt8, CaseIterable {
     var name: String { self == .console ? "console" : "command line" }
 
     static func named(_ id: String?) throws(FlowRefusal) -> Self {
-        guard let client = allCases.first(where: { $0.id == id }) else { throw .invalid("The client id is not that of the console or the AWS CLI.") }
+        guard let client = allCases.first(where: { $0.id == id }) else {
+            throw .invalid("The client id is not that of the console or the AWS CLI.")
+        }
         return client
     }
 }
@@ -86,13 +88,16 @@ struct OAuthAuthorizationRequest: Equatable, Sendable {
     /// Returns the URL that delivers a result to the client; nil if the user has to paste the code. The console
     /// receives the result in the URL fragment, which never reaches proxy logs.
     func location(with name: String, _ value: String) -> String? {
-        client == .crossDevice ? nil : redirectURI + (client == .console ? "#" : "?") + FormFields.text([name: value, "state": state])
+        client == .crossDevice
+            ? nil : redirectURI + (client == .console ? "#" : "?") + FormFields.text([name: value, "state": state])
     }
 
     var cancelLocation: String? { location(with: "error", "access_denied") }
 
     private static func isLoopback(_ url: String) -> Bool {
-        guard let port = UInt16(url.dropFirst(loopback.start.count).dropLast(loopback.end.count)), port > 0 else { return false }
+        guard let port = UInt16(url.dropFirst(loopback.start.count).dropLast(loopback.end.count)), port > 0 else {
+            return false
+        }
         return url == "\(loopback.start)\(port)\(loopback.end)"
     }
 }

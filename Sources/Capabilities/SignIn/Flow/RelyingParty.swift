@@ -26,7 +26,8 @@ struct RelyingParty: Sendable {
     ///
     /// - Parameter sealed: The sealed `state` ticket, which the provider passes back unchanged.
     func location(for state: StateTicket, sealed: String) async throws -> String {
-        let endpoint = try Self.required(try await providers.discovery(of: settings.issuer).authorizationEndpoint, "authorization_endpoint")
+        let endpoint = try Self.required(
+            try await providers.discovery(of: settings.issuer).authorizationEndpoint, "authorization_endpoint")
         let query = FormFields.text([
             "response_type": "code", "client_id": settings.clientId, "redirect_uri": settings.redirectURL,
             "scope": settings.scopes.joined(separator: " "), "state": sealed, "nonce": state.nonce,
@@ -39,21 +40,30 @@ struct RelyingParty: Sendable {
     func person(for code: String, _ state: StateTicket) async throws -> Person {
         let discovery = try await providers.discovery(of: settings.issuer)
         let answer = try await redeem(code, verifier: state.verifier, at: discovery)
-        guard answer.status == 200, let tokens = answer.json, let idToken = tokens["id_token"]?.text else { throw Self.refusal(answer) }
+        guard answer.status == 200, let tokens = answer.json, let idToken = tokens["id_token"]?.text else {
+            throw Self.refusal(answer)
+        }
         let identity = try await identity(in: idToken)
-        guard identity.claims["nonce"] == .one(state.nonce) else { throw FlowRefusal.invalidIDToken("belongs to another sign-in: its nonce is wrong") }
+        guard identity.claims["nonce"] == .one(state.nonce) else {
+            throw FlowRefusal.invalidIDToken("belongs to another sign-in: its nonce is wrong")
+        }
         // If the token has an `azp`, token verification has checked only that claim. `oaud` holds the token's own
         // `aud`.
-        guard identity.claims["oaud"]?.texts.contains(settings.clientId) == true else { throw Self.refusal(.unknownAudience) }
+        guard identity.claims["oaud"]?.texts.contains(settings.clientId) == true else {
+            throw Self.refusal(.unknownAudience)
+        }
         let userinfo = settings.asksUserinfo ? try await userinfo(by: tokens["access_token"]?.text, at: discovery) : nil
-        return try Person(identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isUsedByTrustPolicy)
+        return try Person(
+            identity, userinfo: userinfo, settings: settings, at: services.now(), isUsed: isUsedByTrustPolicy)
     }
 
     private func isUsedByTrustPolicy(_ claim: String) -> Bool {
         let directory = services.state.component(SignInDirectory.self)
         let accounts = (try? services.identities.accountIDs().compactMap(services.identities.account)) ?? []
         return accounts.contains { account in
-            directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy).contains { $0.0.trustPolicy.lowercased().contains(":\(claim)\"") }
+            directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy).contains {
+                $0.0.trustPolicy.lowercased().contains(":\(claim)\"")
+            }
         }
     }
 
@@ -66,12 +76,15 @@ struct RelyingParty: Sendable {
         func send(_ method: ClientAuthentication) async throws -> ProviderAnswer {
             let (authorization, fields) = method.credentials(id: settings.clientId, secret: secret)
             let form = [
-                (name: "grant_type", value: "authorization_code"), ("code", code), ("redirect_uri", settings.redirectURL),
+                (name: "grant_type", value: "authorization_code"), ("code", code),
+                ("redirect_uri", settings.redirectURL),
                 ("code_verifier", verifier),
             ]
-            return try await providers.call(endpoint, of: settings.issuer, authorization: authorization, form: form + fields)
+            return try await providers.call(
+                endpoint, of: settings.issuer, authorization: authorization, form: form + fields)
         }
-        let (first, others) = ClientAuthentication.order(id: settings.clientId, secret: secret, discovery, lastAccepted: site.authentication(for: settings))
+        let (first, others) = ClientAuthentication.order(
+            id: settings.clientId, secret: secret, discovery, lastAccepted: site.authentication(for: settings))
         let answer = try await send(first)
         guard Self.refusesClient(answer) else { return answer }
         for method in others {
@@ -94,7 +107,8 @@ struct RelyingParty: Sendable {
     private func identity(in text: String) async throws -> WebIdentity {
         guard text.utf8.count <= WebIdentityToken.characterCountMax else {
             throw SignInFailure.unusableClaims(
-                "The provider's ID token is longer than \(WebIdentityToken.characterCountMax) characters. It must send fewer groups or claims.")
+                "The provider's ID token is longer than \(WebIdentityToken.characterCountMax) characters. It must send fewer groups or claims."
+            )
         }
         do {
             let token = try WebIdentityToken(text, now: services.now().millisecondsSince1970 / 1_000)
@@ -106,11 +120,15 @@ struct RelyingParty: Sendable {
     }
 
     private func userinfo(by accessToken: String?, at discovery: DiscoveryDocument) async throws -> JSONValue {
-        guard let accessToken else { throw FlowRefusal.invalidProviderResponse("the token endpoint has sent no access_token, which --userinfo needs") }
+        guard let accessToken else {
+            throw FlowRefusal.invalidProviderResponse(
+                "the token endpoint has sent no access_token, which --userinfo needs")
+        }
         let endpoint = try Self.required(discovery.userinfoEndpoint, "userinfo_endpoint")
         let answer = try await providers.call(endpoint, of: settings.issuer, authorization: "Bearer \(accessToken)")
         guard answer.status == 200, let claims = answer.json else {
-            throw FlowRefusal.invalidProviderResponse("the userinfo endpoint answers with status \(answer.status), and no claims in JSON")
+            throw FlowRefusal.invalidProviderResponse(
+                "the userinfo endpoint answers with status \(answer.status), and no claims in JSON")
         }
         return claims
     }
@@ -120,7 +138,10 @@ struct RelyingParty: Sendable {
     /// Returns `text` only if it looks like an OAuth error code. Other text from the provider may quote a code or a
     /// secret, and is never shown.
     static func errorName(_ text: String?) -> String? {
-        text.flatMap { (1...40).contains($0.utf8.count) && $0.utf8.allSatisfy("abcdefghijklmnopqrstuvwxyz_".utf8.contains) ? $0 : nil }
+        text.flatMap {
+            (1...40).contains($0.utf8.count) && $0.utf8.allSatisfy("abcdefghijklmnopqrstuvwxyz_".utf8.contains)
+                ? $0 : nil
+        }
     }
 
     /// Returns the refusal for a token endpoint response that has no ID token.
@@ -129,13 +150,18 @@ struct RelyingParty: Sendable {
         var cause = "the token endpoint answers with status \(answer.status) and \(error ?? "no id_token")"
         // Entra ID's numeric error codes, such as 53003 for Conditional Access.
         if case .array(let codes)? = answer.json?["error_codes"] {
-            cause += ", error_codes " + codes.prefix(5).compactMap { $0.integer(in: 0...Int.max).map(String.init) }.joined(separator: " ")
+            cause +=
+                ", error_codes "
+                + codes.prefix(5).compactMap { $0.integer(in: 0...Int.max).map(String.init) }.joined(separator: " ")
         }
         if error == "invalid_grant" {
-            let advice = "If that does not help, a rule of the provider may refuse you: ask an operator to read the node's log."
+            let advice =
+                "If that does not help, a rule of the provider may refuse you: ask an operator to read the node's log."
             return FlowRefusal(.expiredCode, "\(SignInFailure.usedOrExpired.message) \(advice)", cause: cause)
         }
-        if refusesClient(answer) { return .provider("The provider does not accept Conclave's client id or secret.", cause: cause) }
+        if refusesClient(answer) {
+            return .provider("The provider does not accept Conclave's client id or secret.", cause: cause)
+        }
         var refusal = FlowRefusal.invalidProviderResponse(cause)
         refusal.mayBeCallersFault = answer.status == 400
         return refusal
@@ -154,10 +180,12 @@ struct RelyingParty: Sendable {
         case .expired, .notYetValid, .issuedInFuture: .invalidIDToken("is not valid now, so a clock may be wrong")
         case .emptyAudience, .ambiguousAudience, .unknownAudience: .invalidIDToken("is for another client")
         case .unknownKey: .invalidIDToken("is signed with a key that the provider does not publish")
-        case .invalid: .invalidIDToken("has a wrong signature, or an algorithm other than RS256 to RS512 and ES256 to ES512")
+        case .invalid:
+            .invalidIDToken("has a wrong signature, or an algorithm other than RS256 to RS512 and ES256 to ES512")
         case .malformedTime: .invalidIDToken("has a malformed claim: iat, exp or nbf is not a number")
         case .ambiguousClaims: .invalidIDToken("has a malformed claim: two names differ only in letter case")
-        case .malformedTags, .malformedSourceIdentity, .roleNotListed: .invalidIDToken("has a malformed claim under https://aws.amazon.com/")
+        case .malformedTags, .malformedSourceIdentity, .roleNotListed:
+            .invalidIDToken("has a malformed claim under https://aws.amazon.com/")
         }
     }
 

@@ -10,8 +10,12 @@ struct SignInFailureTracker {
 
     private var streak: (settings: StoredSignInSettings, count: Int, cause: String, lastAt: ContinuousClock.Instant)?
 
-    mutating func recordFailure(_ refusal: FlowRefusal, under settings: StoredSignInSettings, at now: ContinuousClock.Instant) {
-        guard [.providerFailed, .invalidIDToken].contains(refusal.reason), !refusal.mayBeCallersFault, let cause = refusal.cause else { return }
+    mutating func recordFailure(
+        _ refusal: FlowRefusal, under settings: StoredSignInSettings, at now: ContinuousClock.Instant
+    ) {
+        guard [.providerFailed, .invalidIDToken].contains(refusal.reason), !refusal.mayBeCallersFault,
+            let cause = refusal.cause
+        else { return }
         streak = (settings, count(under: settings, at: now) + 1, cause, now)
     }
 
@@ -21,7 +25,8 @@ struct SignInFailureTracker {
         guard let cause = streak?.cause, count(under: settings, at: now) >= Self.countMin else { return [] }
         return [
             Finding(
-                "sign-in-failing", .warning, subject: "sign-in", text: "The last sign-ins have failed: \(cause.prefix(300)).",
+                "sign-in-failing", .warning, subject: "sign-in",
+                text: "The last sign-ins have failed: \(cause.prefix(300)).",
                 advice: "conclave sign-in check --data-dir DIRECTORY")
         ]
     }

@@ -47,7 +47,9 @@ final class SignInSite: Site {
         return .later(eventLoop.makeFutureWithTask { await self.response(to: request, route, context.services) })
     }
 
-    func chargeRedemption(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? { redemptionLimiter.withLock { $0.take(for: requester, at: .now) } }
+    func chargeRedemption(as requester: CodeRedemptionLimiter.Requester) -> CodeRedemptionLimiter.Charge? {
+        redemptionLimiter.withLock { $0.take(for: requester, at: .now) }
+    }
     func refundRedemption(_ charge: CodeRedemptionLimiter.Charge) { redemptionLimiter.withLock { $0.refund(charge) } }
 
     /// Returns the authentication method that the provider last accepted for this client.
@@ -55,7 +57,9 @@ final class SignInSite: Site {
         acceptedAuthentication.withLock { $0?.settings.isSameClient(as: settings) == true ? $0?.method : nil }
     }
 
-    func remember(_ method: ClientAuthentication, for settings: SignInSettings) { acceptedAuthentication.withLock { $0 = (settings, method) } }
+    func remember(_ method: ClientAuthentication, for settings: SignInSettings) {
+        acceptedAuthentication.withLock { $0 = (settings, method) }
+    }
 
     func addMetrics(to page: inout MetricsPage) {
         let counts = refusalCounts.withLock { $0 }
@@ -72,7 +76,8 @@ final class SignInSite: Site {
             case .authorize: return try await step.authorize()
             case .callback: return try await step.callback()
             case .choose: return try await step.chooseRole()
-            case .noCode: throw FlowRefusal(.invalidRequest, "This page shows a code only once. Run 'aws login --remote' again.")
+            case .noCode:
+                throw FlowRefusal(.invalidRequest, "This page shows a code only once. Run 'aws login --remote' again.")
             case .token: return try await step.token()
             case .revoke: return try await step.revoke()
             }
@@ -93,13 +98,19 @@ final class SignInSite: Site {
             failures.withLock { $0.recordFailure(refusal, under: settings, at: .now) }
         }
         if let cause = refusal.cause, let suppressed = logLimiter.withLock({ $0.admit(reason) }) {
-            var metadata: Logger.Metadata = ["reason": "\(reason)", "cause": "\(cause)", "from": "\(origin.address ?? "")"]
+            var metadata: Logger.Metadata = [
+                "reason": "\(reason)", "cause": "\(cause)", "from": "\(origin.address ?? "")",
+            ]
             if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
             logger.warning("a sign-in has failed", metadata: metadata)
         }
         // ``SignInService`` has already audited this refusal.
         guard refusal.reason != .notAdmitted else { return }
-        if let (id, action) = step.session, step.signInService.auditRefusal(action, ofSession: id, refusal.message, from: origin) { return }
+        if let (id, action) = step.session,
+            step.signInService.auditRefusal(action, ofSession: id, refusal.message, from: origin)
+        {
+            return
+        }
         guard let recorder = step.services.recorder, recorder.trail.recording.isRecordingCalls else { return }
         recorder.countUnauthenticated("signin:\(reason)", from: origin.address)
     }

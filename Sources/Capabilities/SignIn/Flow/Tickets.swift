@@ -15,13 +15,17 @@ protocol SignInTicket {
 extension SignInSeal {
     /// Seals a ticket. It opens only under the same issuer and client ID, so that a provider never receives a code that
     /// another provider issued.
-    func seal<Kind: SignInTicket>(_ ticket: Kind, under settings: SignInSettings, until expiry: Timestamp) throws(SignInFailure) -> String {
+    func seal<Kind: SignInTicket>(_ ticket: Kind, under settings: SignInSettings, until expiry: Timestamp)
+        throws(SignInFailure) -> String
+    {
         var bytes: [UInt8] = []
         ticket.write(to: &bytes)
         return try seal(bytes, for: Self.purpose(Kind.self, settings), until: expiry)
     }
 
-    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String, under settings: SignInSettings, at now: Timestamp) -> Kind? {
+    func open<Kind: SignInTicket>(_ kind: Kind.Type, _ text: String, under settings: SignInSettings, at now: Timestamp)
+        -> Kind?
+    {
         guard let bytes = open(text, for: Self.purpose(kind, settings), at: now) else { return nil }
         return try? ByteReader.decode(bytes.span.bytes, Kind.init(from:))
     }
@@ -65,7 +69,9 @@ struct StateTicket: SignInTicket {
     var verifier: String { derived("verifier") }
     var nonce: String { derived("nonce") }
 
-    private func derived(_ name: String) -> String { Base64URL.encode("\(name) \(Base64URL.encode(seed))".sha256.bytes) }
+    private func derived(_ name: String) -> String {
+        Base64URL.encode("\(name) \(Base64URL.encode(seed))".sha256.bytes)
+    }
 }
 
 /// The hidden field of the role selection form.
@@ -76,10 +82,11 @@ struct RoleChoiceTicket: SignInTicket {
     let browser: Digest
     let person: Person
 
-    init(_ state: StateTicket, _ person: Person) { 
-    authorization = state.authorization
-    browser = state.browser
-    self.person = person }
+    init(_ state: StateTicket, _ person: Person) {
+        authorization = state.authorization
+        browser = state.browser
+        self.person = person
+    }
 
     init(from reader: inout ByteReader) throws(DecodingFailure) {
         authorization = try OAuthAuthorizationRequest(from: &reader)
@@ -131,12 +138,14 @@ struct RefreshTicket: SignInTicket {
     let session: [UInt8]
     let client: FlowClient
 
-    init(session: [UInt8], client: FlowClient) { 
-    self.session = session
-    self.client = client }
-    init(from reader: inout ByteReader) throws(DecodingFailure) { 
-    session = try reader.field()
-    client = try reader.enumCase() }
+    init(session: [UInt8], client: FlowClient) {
+        self.session = session
+        self.client = client
+    }
+    init(from reader: inout ByteReader) throws(DecodingFailure) {
+        session = try reader.field()
+        client = try reader.enumCase()
+    }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(field: session)
@@ -166,7 +175,9 @@ extension String {
         let bytes = Array(utf8)
         let count = Base64.encodedCount(utf8.count)
         return String(unsafeUninitializedCapacity: count) { text in
-            bytes.withUnsafeBytes { Base64.encode($0, into: UnsafeMutableRawBufferPointer(start: text.baseAddress, count: count)) }
+            bytes.withUnsafeBytes {
+                Base64.encode($0, into: UnsafeMutableRawBufferPointer(start: text.baseAddress, count: count))
+            }
             return count
         }
     }

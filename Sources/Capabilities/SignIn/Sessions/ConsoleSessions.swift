@@ -7,7 +7,8 @@ internal import State
 extension Service {
     /// The operations with which the console renews and ends a session that GetConsoleSession opened for an access key.
     static let consoleSessions = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [RenewConsoleSession.self, EndConsoleSession.self],
+        name: "conclave", format: .json(targetPrefix: "Conclave."),
+        operations: [RenewConsoleSession.self, EndConsoleSession.self],
         writes: .afterBarrier, recorded: RecordedParameters(""), secretMembers: [], components: [])
 }
 
@@ -32,7 +33,10 @@ enum RenewConsoleSession: Operation {
             let now = call.services.now().millisecondsSince1970 / 1_000
             let id = call.principal.accessKeyID
             session.expiresAt = min(now + lifetimeSeconds, session.consoleExpiryMax)
-            guard let credentials = try? call.services.sessionKeys.tokens().issue(session, in: call.principal.account, accessKeyID: id) else {
+            guard
+                let credentials = try? call.services.sessionKeys.tokens().issue(
+                    session, in: call.principal.account, accessKeyID: id)
+            else {
                 throw .internalFailure
             }
             return PlainOutput { json in
@@ -62,14 +66,19 @@ enum EndConsoleSession: Operation {
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<NoOutput> {
         try call.current().flatMap { call throws(APIError) in
             let session = try call.consoleSession()
-            guard let count = try? call.services.state.store.revokedConsoleSessionCount(forAccessKeyOf: call.principal) else { throw .internalFailure }
+            guard let count = try? call.services.state.store.revokedConsoleSessionCount(forAccessKeyOf: call.principal)
+            else { throw .internalFailure }
             guard count < revokedCountMax else {
-                throw APIError(.limitExceeded, "This access key has signed out \(revokedCountMax) times within 12 hours. Deactivate it instead.")
+                throw APIError(
+                    .limitExceeded,
+                    "This access key has signed out \(revokedCountMax) times within 12 hours. Deactivate it instead.")
             }
             let limit = Timestamp(millisecondsSince1970: session.consoleExpiryMax * 1_000)
             let command = SignInCommand.revokeConsoleSession(SignInKey.revocation(of: call.principal), until: limit)
             return try call.state.propose(Command(command)).map { outcome throws(APIError) in
-                guard outcome == .done else { throw APIError(.serviceUnavailable, "The cluster cannot revoke the session right now. Try again.") }
+                guard outcome == .done else {
+                    throw APIError(.serviceUnavailable, "The cluster cannot revoke the session right now. Try again.")
+                }
                 return NoOutput()
             }
         }
@@ -90,7 +99,9 @@ extension Call {
         }
         _ = try services.authorizer.rights(of: self)
         guard let level = try? services.state.store.level() else { throw .internalFailure }
-        guard level >= .v0_9 else { throw APIError(.invalidRequest, "This needs release 0.9.0 on all nodes. Finish the upgrade.") }
+        guard level >= .v0_9 else {
+            throw APIError(.invalidRequest, "This needs release 0.9.0 on all nodes. Finish the upgrade.")
+        }
         return session
     }
 }

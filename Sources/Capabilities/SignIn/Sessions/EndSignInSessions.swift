@@ -6,7 +6,8 @@ internal import State
 
 extension Service {
     static let endSignInSessions = Service(
-        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self], writes: .afterBarrier,
+        name: "conclave", format: .json(targetPrefix: "Conclave."), operations: [EndSignInSessions.self],
+        writes: .afterBarrier,
         recorded: RecordedParameters("Person Subject"), secretMembers: [], components: [])
 }
 
@@ -38,39 +39,51 @@ enum EndSignInSessions: Operation {
     }
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
-        guard (input.subject == nil) != (input.person == nil) else { throw APIError(.validation, "Give either Subject or Person.") }
+        guard (input.subject == nil) != (input.person == nil) else {
+            throw APIError(.validation, "Give either Subject or Person.")
+        }
         return .any
     }
 
     static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-        try call.readOffloaded { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }.flatMap {
-            found throws(APIError) in
-            for name in found.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
-            // Only people who were found are proposed, so an unknown name adds no row to the state.
-            return try end(Array(found.people.keys)[...], call).map {
-                PlainOutput { json in
-                    json.member("EndedSessions", Int64(found.sessionCount))
-                    guard input.person != nil else { return }
-                    json.array("People", found.people.values.sorted()) { $0.string($1) }
-                    json.array("OtherRegions", found.otherRegions) { $0.string($1) }
-                    if let names = found.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
+        try call.readOffloaded { [account = call.account, now = call.now] in try find(input, in: account, at: now, $0) }
+            .flatMap {
+                found throws(APIError) in
+                for name in found.people.values.sorted() { call.state.audit?.add { $0.add(.detail, "person=\(name)") } }
+                // Only people who were found are proposed, so an unknown name adds no row to the state.
+                return try end(Array(found.people.keys)[...], call).map {
+                    PlainOutput { json in
+                        json.member("EndedSessions", Int64(found.sessionCount))
+                        guard input.person != nil else { return }
+                        json.array("People", found.people.values.sorted()) { $0.string($1) }
+                        json.array("OtherRegions", found.otherRegions) { $0.string($1) }
+                        if let names = found.similarNames { json.array("SimilarNames", names) { $0.string($1) } }
+                    }
                 }
             }
-        }
     }
 
-    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws -> Matches {
+    private static func find(_ input: Input, in account: AccountID, at now: Timestamp, _ store: StateStore) throws
+        -> Matches
+    {
         var found = Matches(otherRegions: try store.pairedClusters().map(\.name))
         try store.environment.read { txn in
-            try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) { session in
-                if session.role.account == account, now < session.endsAt, input.person.map(session.person.hasName) ?? true {
+            try store.forEachSignIn(prefix: input.subject.map(Person.sessionPrefix(ofSubject:)) ?? [], in: txn) {
+                session in
+                if session.role.account == account, now < session.endsAt,
+                    input.person.map(session.person.hasName) ?? true
+                {
                     found.people[session.person.sessionPrefix] = session.person.name
                 }
                 return .continue
             }
         }
-        for prefix in found.people.keys { found.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count }
-        if let name = input.person, found.people.isEmpty { found.similarNames = try store.signInNames(near: name, in: account, at: now) }
+        for prefix in found.people.keys {
+            found.sessionCount += try store.signIns(at: now, prefix: prefix) { $0.role.account == account }.count
+        }
+        if let name = input.person, found.people.isEmpty {
+            found.similarNames = try store.signInNames(near: name, in: account, at: now)
+        }
         return found
     }
 

@@ -11,14 +11,21 @@ struct GrantedIssuers {
     private(set) var others: Set<String> = []
 
     init(trustPolicy: String, current: Issuer?) {
-        for statement in TrustGrant.statements(of: try? JSONReader.read(trustPolicy.utf8.span.bytes)) where Self.admitsPeople(statement) {
+        for statement in TrustGrant.statements(of: try? JSONReader.read(trustPolicy.utf8.span.bytes))
+        where Self.admitsPeople(statement) {
             let issuers = TrustGrant.providers(of: statement).compactMap { Issuer(provider: $0)?.name }
-            if issuers.isEmpty || issuers.contains(where: { $0 == current?.name }) { hasCurrent = true } else { others.formUnion(issuers) }
+            if issuers.isEmpty || issuers.contains(where: { $0 == current?.name }) {
+                hasCurrent = true
+            } else {
+                others.formUnion(issuers)
+            }
         }
     }
 
     private static func admitsPeople(_ statement: JSONValue) -> Bool {
-        guard statement["Effect"]?.text == "Allow", case .object(let comparisons)? = statement["Condition"] else { return false }
+        guard statement["Effect"]?.text == "Allow", case .object(let comparisons)? = statement["Condition"] else {
+            return false
+        }
         return comparisons.contains { comparison in
             guard case .object(let keys) = comparison.value else { return false }
             return keys.contains { ConditionKey($0.name) == .known(.signIn) }
@@ -40,7 +47,9 @@ struct GrantSummary {
             for (role, _) in directory.roleNames(of: account).compactMap(account.identities.roleAndTrustPolicy) {
                 let issuers = GrantedIssuers(trustPolicy: role.trustPolicy, current: Issuer(url: issuer))
                 if issuers.hasCurrent { currentCount += 1 }
-                if !issuers.others.isEmpty { staleRoles.append("\(role.identity.arn) (\(issuers.others.sorted().joined(separator: ", ")))") }
+                if !issuers.others.isEmpty {
+                    staleRoles.append("\(role.identity.arn) (\(issuers.others.sorted().joined(separator: ", ")))")
+                }
             }
         }
     }
@@ -50,6 +59,7 @@ struct GrantSummary {
         guard !staleRoles.isEmpty else { return nil }
         let more = staleRoles.count > Self.shownCountMax ? " and \(staleRoles.count - Self.shownCountMax) more" : ""
         let roles = staleRoles.sorted().prefix(Self.shownCountMax).joined(separator: ", ")
-        return "grants for another issuer admit nobody here: \(roles)\(more); run 'conclave sign-in grant' again for each, or 'revoke'"
+        return
+            "grants for another issuer admit nobody here: \(roles)\(more); run 'conclave sign-in grant' again for each, or 'revoke'"
     }
 }

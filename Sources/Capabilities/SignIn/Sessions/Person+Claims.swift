@@ -11,34 +11,43 @@ package import State
 extension Person {
     /// Claims that only protect the token exchange and say nothing about the person.
     private static let discardedClaims = ["nonce", "at_hash", "c_hash", "s_hash"]
-    private static let essentialClaims = Set(["sub", "aud", "groups", "email", "domain", "auth_time", InternalClaim.omittedClaims] + nameClaims)
+    private static let essentialClaims = Set(
+        ["sub", "aud", "groups", "email", "domain", "auth_time", InternalClaim.omittedClaims] + nameClaims)
 
     /// - Parameters:
     ///   - identity: The identity from an ID token whose signature and nonce are verified.
     ///   - userinfo: The response of the userinfo endpoint, if the settings enable it.
     ///   - hasReceivedRequest: Whether a trust policy refers to a claim. Called only if not all claims can be kept.
     package init(
-        _ identity: WebIdentity, userinfo: JSONValue?, settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
+        _ identity: WebIdentity, userinfo: JSONValue?, settings: SignInSettings, at now: Timestamp,
+        isUsed: (String) -> Bool = { _ in false }
     ) throws(SignInFailure) {
         guard identity.issuer == settings.issuer, identity.audience == settings.clientId else { throw .settingsChanged }
         var sources = [identity.claims]
         if let userinfo {
-            guard let claims = try? Claims(userinfo, audience: identity.audience), claims["sub"] == .one(identity.subject) else {
+            guard let claims = try? Claims(userinfo, audience: identity.audience),
+                claims["sub"] == .one(identity.subject)
+            else {
                 throw .unusableClaims("The provider's userinfo is not about the person in its ID token.")
             }
             sources.append(claims)
         }
-        let values = sources.map { source in source.values.merging(source.nested.filter { !source.unreadable.contains($0.key) }) { top, _ in top } }
+        let values = sources.map { source in
+            source.values.merging(source.nested.filter { !source.unreadable.contains($0.key) }) { top, _ in top }
+        }
         // Treating unreadable groups as no groups would bypass a Deny.
         let groups = settings.groupsClaim.lowercased()
         let isUnreadable = sources.map { $0.unreadable.contains { groups == $0 || groups.hasPrefix($0 + ".") } }
         // Userinfo may supply groups that did not fit into the token.
         guard !isUnreadable.contains(true) || values.last?[groups] != nil else {
-            throw .unusableClaims("The provider did not send the claim \(settings.groupsClaim) as a list of names; there may be too many groups.")
+            throw .unusableClaims(
+                "The provider did not send the claim \(settings.groupsClaim) as a list of names; there may be too many groups."
+            )
         }
         try self.init(
             token: values[0], userinfo: values.dropFirst().first ?? [:], listedRoles: identity.roles,
-            unreadable: Set(sources.flatMap(\.unreadable)).filter { values.last?[$0] == nil && $0.utf8.count <= 255 }.sorted(), settings: settings,
+            unreadable: Set(sources.flatMap(\.unreadable)).filter { values.last?[$0] == nil && $0.utf8.count <= 255 }
+                .sorted(), settings: settings,
             at: now, isUsed: isUsed)
     }
 
@@ -47,7 +56,8 @@ extension Person {
     ///   - userinfo: The userinfo claims, keyed likewise. They fill in missing claims and extend lists and groups.
     ///   - unreadable: The names of claims that were sent in a form which policies cannot compare.
     package init(
-        token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:], listedRoles: [String]? = nil, unreadable: [String] = [],
+        token: [String: Claims.Value], userinfo: [String: Claims.Value] = [:], listedRoles: [String]? = nil,
+        unreadable: [String] = [],
         settings: SignInSettings, at now: Timestamp, isUsed: (String) -> Bool = { _ in false }
     ) throws(SignInFailure) {
         guard case .one(let subject)? = token["sub"], (1...255).contains(subject.utf8.count) else {
@@ -59,13 +69,17 @@ extension Person {
         claims["amr"] = token["amr"] ?? userinfo["amr"]
         let groups = Self.union(token[settings.groupsClaim.lowercased()], userinfo[settings.groupsClaim.lowercased()])
         guard groups.count <= Self.groupCountMax else {
-            throw .unusableClaims("The provider sent \(groups.count) groups, and \(Self.groupCountMax) are the limit. It must filter them.")
+            throw .unusableClaims(
+                "The provider sent \(groups.count) groups, and \(Self.groupCountMax) are the limit. It must filter them."
+            )
         }
         // Anyone who once had a company email address can keep a private Google account under it. Only the company's
         // own accounts have the `hd` claim.
         let isPrivateGoogleAccount = Issuer(url: settings.issuer)?.name == "accounts.google.com" && token["hd"] == nil
         var email = Self.verifiedEmail(token) ?? Self.verifiedEmail(userinfo)
-        if isPrivateGoogleAccount, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) { email = nil }
+        if isPrivateGoogleAccount, !["gmail.com", "googlemail.com"].contains(email?.split(separator: "@").last) {
+            email = nil
+        }
 
         var sentName = email ?? subject
         var isUnverified = false
@@ -75,12 +89,16 @@ extension Person {
             }
             // Some providers never say whether an address is verified. By choosing this claim, the operator has chosen
             // to trust such addresses.
-            let isMarkedUnverified = isPrivateGoogleAccount || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
+            let isMarkedUnverified =
+                isPrivateGoogleAccount
+                || [token, userinfo].contains { ($0["email_verified"] ?? .one("true")) != .one("true") }
             sentName = text
             isUnverified = claim.lowercased() == "email" && isMarkedUnverified && text.lowercased() != email
         }
         let name = Self.sessionName(sentName, isUnverified: isUnverified, subject: subject)
-        let unverified = Self.union(token["email"], userinfo["email"]).filter { $0.lowercased() != email && $0.utf8.count <= 254 }
+        let unverified = Self.union(token["email"], userinfo["email"]).filter {
+            $0.lowercased() != email && $0.utf8.count <= 254
+        }
         claims[InternalClaim.sentName] = name == sentName || sentName.utf8.count > 255 ? nil : .one(sentName)
         claims[InternalClaim.unverifiedAddresses] = unverified.isEmpty ? nil : .list(Array(unverified.prefix(2)))
         claims["groups"] = groups.isEmpty ? nil : .list(groups)
@@ -92,9 +110,11 @@ extension Person {
         let methods = token["amr"]?.texts ?? []
         let levels = token["acr"]?.texts ?? []
         self.init(
-            attemptID: SecureRandom.bytes(Self.attemptIDByteCount), verifiedAt: now, issuer: settings.issuer, audience: settings.clientId,
+            attemptID: SecureRandom.bytes(Self.attemptIDByteCount), verifiedAt: now, issuer: settings.issuer,
+            audience: settings.clientId,
             subject: subject, name: name,
-            hasSecondFactor: methods.contains(where: settings.mfaAmr.contains) || levels.contains(where: settings.mfaAcr.contains),
+            hasSecondFactor: methods.contains(where: settings.mfaAmr.contains)
+                || levels.contains(where: settings.mfaAcr.contains),
             listedRoles: listedRoles, claims: claims)
         try omitLargeClaims(unless: isUsed)
     }
@@ -115,7 +135,9 @@ extension Person {
         }
         claims[InternalClaim.omittedClaims] = .list(omitted)
         guard byteCount <= Self.byteCountMax else {
-            throw .unusableClaims("The claims that are used here are longer than \(Self.byteCountMax) bytes. The provider must send fewer groups.")
+            throw .unusableClaims(
+                "The claims that are used here are longer than \(Self.byteCountMax) bytes. The provider must send fewer groups."
+            )
         }
     }
 
@@ -133,7 +155,9 @@ extension Person {
     /// Returns the verified email address in lower case. Only ASCII is accepted, since case folding could make other
     /// letters match someone else's address.
     private static func verifiedEmail(_ claims: [String: Claims.Value]) -> String? {
-        guard claims["email_verified"] == .one("true"), case .one(let text)? = claims["email"], text.isVisibleASCII, text.utf8.count <= 254 else {
+        guard claims["email_verified"] == .one("true"), case .one(let text)? = claims["email"], text.isVisibleASCII,
+            text.utf8.count <= 254
+        else {
             return nil
         }
         let parts = text.split(separator: "@", omittingEmptySubsequences: false)
@@ -143,7 +167,10 @@ extension Person {
     /// Returns the session name. A name that must be rewritten, or that is unverified and could be a colleague's, gets
     /// a digest of the subject appended so that two people never share it.
     private static func sessionName(_ text: String, isUnverified: Bool, subject: String) -> String {
-        guard let stem = Session.SignIn.sessionNamePrefix(forInvalidName: text) ?? (isUnverified ? text.prefix(51) + "-" : nil) else { return text }
+        guard
+            let stem = Session.SignIn.sessionNamePrefix(forInvalidName: text)
+                ?? (isUnverified ? text.prefix(51) + "-" : nil)
+        else { return text }
         return stem + Base64URL.encode(Array(SignInKey.digest(Array(subject.utf8)).prefix(9)))
     }
 }

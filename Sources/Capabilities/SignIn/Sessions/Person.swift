@@ -16,7 +16,9 @@ package struct Person: Equatable, Sendable {
     package static let byteCountMax = 32_768
     /// The claims that providers use to name a person. `apply` depends on this list, so changing it follows the rules
     /// of ``FeatureLevel``.
-    static let nameClaims = [InternalClaim.sentName, InternalClaim.unverifiedAddresses, "preferred_username", "upn", "unique_name", "name"]
+    static let nameClaims = [
+        InternalClaim.sentName, InternalClaim.unverifiedAddresses, "preferred_username", "upn", "unique_name", "name",
+    ]
 
     /// Entries that the cluster itself adds to ``Person/claims``. Provider claims and condition keys are lowercase, so
     /// they cannot collide with these.
@@ -52,14 +54,18 @@ package struct Person: Equatable, Sendable {
     var verifiedNames: [String] { [name, subject] + (email.map { [$0] } ?? []) }
     /// The provider's other names for the person, who may have chosen them. They are only used for searching and prove
     /// nothing.
-    var otherNames: [String] { Self.nameClaims.flatMap { claims[$0]?.texts.prefix(2) ?? [] }.filter { (1...255).contains($0.utf8.count) } }
+    var otherNames: [String] {
+        Self.nameClaims.flatMap { claims[$0]?.texts.prefix(2) ?? [] }.filter { (1...255).contains($0.utf8.count) }
+    }
     /// A digest of `sub` that starts the IDs of all of this person's sessions.
     var sessionPrefix: [UInt8] { Self.sessionPrefix(ofSubject: subject) }
 
     static func sessionPrefix(ofSubject subject: String) -> [UInt8] { SignInKey.digest(Array(subject.utf8)) }
 
     /// Whether `text` is one of the person's names, verified or not.
-    package func hasName(_ text: String) -> Bool { hasVerifiedName(text) || otherNames.contains { $0.isSameName(as: text) } }
+    package func hasName(_ text: String) -> Bool {
+        hasVerifiedName(text) || otherNames.contains { $0.isSameName(as: text) }
+    }
 
     package func hasVerifiedName(_ text: String) -> Bool {
         subject.hasSameBytes(as: text) || [name, email].contains { $0?.isSameName(as: text) == true }
@@ -76,10 +82,14 @@ package struct Person: Equatable, Sendable {
         for claim in claims[InternalClaim.omittedClaims]?.texts ?? [] { values[claim] = .unknown }
         if let address = email ?? claims[InternalClaim.unverifiedAddresses]?.texts.first?.lowercased() {
             values["email"] = .address(address, isVerified: email != nil)
-            values["domain"] = address.split(separator: "@").last.map { .address(String($0), isVerified: claims["domain"] != nil) }
+            values["domain"] = address.split(separator: "@").last.map {
+                .address(String($0), isVerified: claims["domain"] != nil)
+            }
         }
         // The provider may have checked the second factor long before this sign-in.
-        let milliseconds = claims["auth_time"]?.texts.first.flatMap(Double.init).flatMap { Int64(exactly: ($0 * 1_000).rounded()) }
+        let milliseconds = claims["auth_time"]?.texts.first.flatMap(Double.init).flatMap {
+            Int64(exactly: ($0 * 1_000).rounded())
+        }
         let checkedAt = min(verifiedAt, milliseconds.map { Timestamp(millisecondsSince1970: max(0, $0)) } ?? verifiedAt)
         return SignedInPerson(
             names: (email.map { [$0] } ?? []) + otherNames + [subject], issuer: issuer, claims: values,
@@ -91,7 +101,9 @@ package struct Person: Equatable, Sendable {
 }
 
 extension String {
-    fileprivate func isSameName(as other: String) -> Bool { utf8.count == other.utf8.count && foldedBytes == other.foldedBytes }
+    fileprivate func isSameName(as other: String) -> Bool {
+        utf8.count == other.utf8.count && foldedBytes == other.foldedBytes
+    }
 
     /// The UTF-8 bytes with ASCII letters in lower case. `apply` must not depend on a library's Unicode version.
     var foldedBytes: [UInt8] { utf8.map { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) ? $0 | 0x20 : $0 } }

@@ -9,9 +9,10 @@ package struct SignInOrigin: Sendable {
     package let address: String?
     package let userAgent: String?
 
-    package init(address: String?, userAgent: String?) { 
-    self.address = address
-    self.userAgent = userAgent.map { String($0.prefix(256)) } }
+    package init(address: String?, userAgent: String?) {
+        self.address = address
+        self.userAgent = userAgent.map { String($0.prefix(256)) }
+    }
 }
 
 /// Evaluates one role's trust policy for a person who is signing in.
@@ -39,13 +40,15 @@ package struct RoleTrustCheck: RequestOrigin {
 
     /// - Returns: Nil if the account has no such role, or is disabled.
     package init?(
-        of person: Person, toRole name: String, in account: IdentityDirectory.Account, from origin: SignInOrigin, _ settings: SignInSettings,
+        of person: Person, toRole name: String, in account: IdentityDirectory.Account, from origin: SignInOrigin,
+        _ settings: SignInSettings,
         _ services: Services
     ) {
         guard !account.identities.isDisabled, let (found, policy) = account.identities.roleAndTrustPolicy(ofRole: name),
             let resource = ResourceName(arn: found.identity.arn)
         else { return nil }
-        role = SignInRole(account: account.basis.account, id: found.identity.id, name: found.identity.name, arn: found.identity.arn)
+        role = SignInRole(
+            account: account.basis.account, id: found.identity.id, name: found.identity.name, arn: found.identity.arn)
         let provider = settings.providerARN(account: role.account.description, partition: services.scope.partition)
         identity = Session.WebIdentity(provider: provider, subject: person.subject, audience: person.audience)
         self.person = person
@@ -63,11 +66,17 @@ package struct RoleTrustCheck: RequestOrigin {
     package var isListed: Bool { person.listedRoles?.contains(role.arn) ?? true }
 
     /// The issuers besides the current one for which the role has grants.
-    package var otherIssuers: [String] { GrantedIssuers(trustPolicy: trustText, current: Issuer(provider: identity.provider)).others.sorted() }
+    package var otherIssuers: [String] {
+        GrantedIssuers(trustPolicy: trustText, current: Issuer(provider: identity.provider)).others.sorted()
+    }
 
-    package var request: AccessRequest { AccessRequest(caller: .webIdentity(provider: identity.provider), action: Self.action, resource: resource) }
+    package var request: AccessRequest {
+        AccessRequest(caller: .webIdentity(provider: identity.provider), action: Self.action, resource: resource)
+    }
 
-    var isAllowed: Bool { trust != nil && isListed && CallerPolicies.none.decide(request, resourcePolicy: trust, context: value).isAllowed }
+    var isAllowed: Bool {
+        trust != nil && isListed && CallerPolicies.none.decide(request, resourcePolicy: trust, context: value).isAllowed
+    }
 
     /// Returns the value of a condition key for the trust policy.
     package func value(_ key: ConditionKey) -> ContextValue? {
@@ -81,7 +90,8 @@ package struct RoleTrustCheck: RequestOrigin {
         case .resourceTag(let name): return tags.first { $0.key.lowercased() == name }.map { .text($0.value) }
         case .known, .principalTag, .requestTag:
             let rights = CallerRights(
-                caller: request.caller, policies: .none, tags: [:], arn: identity.provider, basis: AccessBasis(account: role.account, revision: 0))
+                caller: request.caller, policies: .none, tags: [:], arn: identity.provider,
+                basis: AccessBasis(account: role.account, revision: 0))
             return RequestFacts(call: self, rights: rights, resource: nil) { _ in nil }.value(key)
         }
     }

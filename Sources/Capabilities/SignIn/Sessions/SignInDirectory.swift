@@ -20,7 +20,9 @@ final class SignInDirectory: SignInRegistry {
     func person(behind signIn: Session.SignIn) throws -> SignedInPerson? {
         // Resubmitting the role selection form after signing out creates a new session with the same ID, so compare the
         // whole reference.
-        guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else { return nil }
+        guard let session = try store.signIn(signIn.id), session.binding != nil, session.reference == signIn else {
+            return nil
+        }
         return people.value(for: signIn.id, orMake: { session.person.facts })
     }
 
@@ -28,7 +30,9 @@ final class SignInDirectory: SignInRegistry {
 
     /// Returns the account's roles that allow sign-in. The roles are scanned only once per account revision.
     func roleNames(of account: IdentityDirectory.Account) -> [String] {
-        if let cached = roleNames.withLock({ $0[account.basis.account] }), cached.basis == account.basis { return cached.names }
+        if let cached = roleNames.withLock({ $0[account.basis.account] }), cached.basis == account.basis {
+            return cached.names
+        }
         let names = account.identities.signInRoleNames
         roleNames.withLock { $0[account.basis.account] = (account.basis, names) }
         return names

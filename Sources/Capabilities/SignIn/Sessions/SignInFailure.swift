@@ -19,10 +19,12 @@ package enum SignInFailure: Error, Equatable, Sendable {
     /// The message for the user: what went wrong and what to do.
     package var message: String {
         switch self {
-        case .disabled: "Sign-in is not enabled here. Use an access key, or ask an operator to run 'conclave sign-in enable'."
+        case .disabled:
+            "Sign-in is not enabled here. Use an access key, or ask an operator to run 'conclave sign-in enable'."
         case .settingsChanged: "The sign-in settings have changed meanwhile. Sign in again."
         case .unusableClaims(let cause): "\(cause) Ask an operator to check the provider's settings."
-        case .notAdmitted: "The role does not admit you. Ask an administrator to run 'conclave sign-in grant', or sign in with another role."
+        case .notAdmitted:
+            "The role does not admit you. Ask an administrator to run 'conclave sign-in grant', or sign in with another role."
         case .usedOrExpired: "This sign-in was used already, or has expired. Sign in again."
         case .ended: "Your session has ended. Sign in again."
         case .wrongBinding: "The session belongs to another key. Sign in again."

@@ -22,7 +22,8 @@ package struct SignInSeal: Sendable {
     /// Seals a message, which adds 44 bytes before base64url encoding.
     ///
     /// - Parameter purpose: A label for the kind of message. The message opens only under the same label.
-    package func seal(_ message: [UInt8], for purpose: String, until expiry: Timestamp) throws(SignInFailure) -> String {
+    package func seal(_ message: [UInt8], for purpose: String, until expiry: Timestamp) throws(SignInFailure) -> String
+    {
         guard let current = try? store.sessionKeys().keys.current else { throw .unavailable }
         let salt = SecureRandom.bytes(Self.saltByteCount)
         let nonce = Self.nonce
@@ -43,11 +44,16 @@ package struct SignInSeal: Sendable {
         let parts = try? ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             (try reader.number(UInt32.self), try reader.bytes(Self.saltByteCount), try reader.rest())
         }
-        guard let (number, salt, sealed) = parts, let master = try? store.sessionKeys().keys.key(number, at: now) else { return nil }
+        guard let (number, salt, sealed) = parts, let master = try? store.sessionKeys().keys.key(number, at: now) else {
+            return nil
+        }
         let key = key(master, salt: salt, purpose: purpose)
         let nonce = Self.nonce
         var plaintext: [UInt8] = []
-        do { try AESGCM.open(sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: RawSpan(), into: &plaintext) } catch { return nil }
+        do {
+            try AESGCM.open(
+                sealed.span.bytes, key: key.bytes, nonce: nonce.span.bytes, aad: RawSpan(), into: &plaintext)
+        } catch { return nil }
         return try? ByteReader.decode(plaintext.span.bytes) { reader throws(DecodingFailure) -> [UInt8]? in
             let expiry = try reader.timestamp()
             let message = try reader.rest()
@@ -58,6 +64,7 @@ package struct SignInSeal: Sendable {
     private func key(_ master: SessionKeys.Key, salt: [UInt8], purpose: String) -> SecretBytes {
         var info: [UInt8] = []
         for field in ["conclave/v1/sign-in", store.keyring.clusterID, store.scope.region, purpose] { info.write(field) }
-        return HKDF.derive(from: store.keyring.sessionKey(seed: master.seed), salt: salt.span.bytes, info: info.span.bytes, count: 32)
+        return HKDF.derive(
+            from: store.keyring.sessionKey(seed: master.seed), salt: salt.span.bytes, info: info.span.bytes, count: 32)
     }
 }

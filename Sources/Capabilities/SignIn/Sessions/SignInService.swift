@@ -39,7 +39,9 @@ package struct SignInService: Sendable {
     ///
     /// - Returns: At most ``roleCountMax`` roles, and whether there are more. ``offer(_:to:client:from:)`` also accepts
     ///   the unlisted ones.
-    package func roles(for person: Person, from origin: SignInOrigin) async throws(SignInFailure) -> (roles: [SignInRole], hasMore: Bool) {
+    package func roles(for person: Person, from origin: SignInOrigin) async throws(SignInFailure) -> (
+        roles: [SignInRole], hasMore: Bool
+    ) {
         try await withCurrentSettings { settings in
             guard person.matches(settings) else { throw SignInFailure.settingsChanged }
             let directory = services.state.component(SignInDirectory.self)
@@ -47,7 +49,10 @@ package struct SignInService: Sendable {
             for id in try services.identities.accountIDs() {
                 guard let account = try services.identities.account(id) else { continue }
                 for name in directory.roleNames(of: account) {
-                    guard let admission = RoleTrustCheck(of: person, toRole: name, in: account, from: origin, settings, services), admission.isAllowed
+                    guard
+                        let admission = RoleTrustCheck(
+                            of: person, toRole: name, in: account, from: origin, settings, services),
+                        admission.isAllowed
                     else { continue }
                     guard roles.count < Self.roleCountMax else { return (roles, true) }
                     roles.append(admission.role)
@@ -69,13 +74,19 @@ package struct SignInService: Sendable {
         try await withCurrentSettings { settings in
             guard person.matches(settings) else { throw SignInFailure.settingsChanged }
             let now = services.now()
-            guard now < person.verifiedAt.adding(milliseconds: Person.validMilliseconds) else { throw SignInFailure.usedOrExpired }
+            guard now < person.verifiedAt.adding(milliseconds: Person.validMilliseconds) else {
+                throw SignInFailure.usedOrExpired
+            }
             let session = SignInSession(
-                person: person, role: try admit(person, to: roleARN, for: "SignIn", from: origin, settings).role, client: client,
-                address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil, startedAt: now,
+                person: person, role: try admit(person, to: roleARN, for: "SignIn", from: origin, settings).role,
+                client: client,
+                address: origin.address, keyNumber: try store.sessionKeys().keys.current.number, binding: nil,
+                startedAt: now,
                 endsAt: now.adding(milliseconds: Self.codeMilliseconds))
             if try store.signIn(session.id) == nil { try await propose(.offer(session)) }
-            guard let offer = try validSession(session.id), offer.binding == nil, offer.role == session.role else { throw SignInFailure.usedOrExpired }
+            guard let offer = try validSession(session.id), offer.binding == nil, offer.role == session.role else {
+                throw SignInFailure.usedOrExpired
+            }
             return offer
         }
     }
@@ -103,7 +114,9 @@ package struct SignInService: Sendable {
         try await withCurrentSettings { settings in
             guard let session = try validSession(id), session.binding != nil else { throw SignInFailure.ended }
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
-            return try await grant(session, try admit(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn", from: origin)
+            return try await grant(
+                session, try admit(session, for: "RenewSignIn", from: origin, settings), as: "RenewSignIn", from: origin
+            )
         }
     }
 
@@ -114,13 +127,16 @@ package struct SignInService: Sendable {
             guard let session = try validSession(id) else { return }
             guard session.binding == binding else { throw SignInFailure.wrongBinding }
             try await propose(.end(id))
-            _ = await writeAuditRecord(fields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
+            _ = await writeAuditRecord(
+                fields("SignOut", of: session.person, role: session.role.arn, from: origin).with(.ok))
         }
     }
 
     // MARK: Helpers
 
-    private func withCurrentSettings<Value>(_ body: (SignInSettings) async throws -> Value) async throws(SignInFailure) -> Value {
+    private func withCurrentSettings<Value>(_ body: (SignInSettings) async throws -> Value) async throws(SignInFailure)
+        -> Value
+    {
         do {
             try await services.handle.catchUpUnlessStalled()
             guard let settings = try store.signInSettings() else { throw SignInFailure.disabled }
@@ -137,21 +153,27 @@ package struct SignInService: Sendable {
     }
 
     private func validSession(_ id: [UInt8]) throws -> SignInSession? {
-        guard let session = try store.signIn(id), session.isValid(at: services.now(), try store.sessionKeys().keys) else { return nil }
+        guard let session = try store.signIn(id), session.isValid(at: services.now(), try store.sessionKeys().keys)
+        else { return nil }
         return session
     }
 
-    private func admit(_ session: SignInSession, for action: String, from origin: SignInOrigin, _ settings: SignInSettings) throws -> RoleTrustCheck {
+    private func admit(
+        _ session: SignInSession, for action: String, from origin: SignInOrigin, _ settings: SignInSettings
+    ) throws -> RoleTrustCheck {
         try admit(session.person, to: session.role.arn, id: session.role.id, for: action, from: origin, settings)
     }
 
     /// - Parameter id: If given, the unique ID that the role must have.
     private func admit(
-        _ person: Person, to arn: String, id: String? = nil, for action: String, from origin: SignInOrigin, _ settings: SignInSettings
+        _ person: Person, to arn: String, id: String? = nil, for action: String, from origin: SignInOrigin,
+        _ settings: SignInSettings
     ) throws -> RoleTrustCheck {
         let account = try ResourceName(arn: arn).flatMap { AccountID($0.account) }.flatMap(services.identities.account)
         let name = String(arn.split(separator: "/").last ?? "")
-        let admission = account.flatMap { RoleTrustCheck(of: person, toRole: name, in: $0, from: origin, settings, services) }
+        let admission = account.flatMap {
+            RoleTrustCheck(of: person, toRole: name, in: $0, from: origin, settings, services)
+        }
         guard let admission, admission.role.arn == arn, id == nil || id == admission.role.id, admission.isAllowed else {
             auditRefusal(action, of: person, role: id == nil ? admission?.role.arn : arn, from: origin)
             throw SignInFailure.notAdmitted
@@ -159,7 +181,9 @@ package struct SignInService: Sendable {
         return admission
     }
 
-    private func grant(_ signIn: SignInSession, _ admission: RoleTrustCheck, as action: String, from origin: SignInOrigin) async throws -> Grant {
+    private func grant(
+        _ signIn: SignInSession, _ admission: RoleTrustCheck, as action: String, from origin: SignInOrigin
+    ) async throws -> Grant {
         let now = services.now().millisecondsSince1970 / 1_000
         let reference = signIn.reference
         guard now < reference.endsAt else { throw SignInFailure.ended }
@@ -169,17 +193,22 @@ package struct SignInService: Sendable {
         session.signIn = reference
         session.sourceIdentity = reference.person
         session.webIdentity = admission.identity
-        let key = AccessKeyID.make(prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
-        let principal = Principal(.session(session), in: reference.account, accessKeyID: key, partition: services.scope.partition)
+        let key = AccessKeyID.make(
+            prefix: .temporary, account: reference.account, random: SecureRandom.bytes(AccessKeyID.randomByteCount))
+        let principal = Principal(
+            .session(session), in: reference.account, accessKeyID: key, partition: services.scope.partition)
         // Renewals count against their role's quota, like every other call by its sessions.
-        guard action == "SignIn" || services.quota.admits(principal, at: services.now()) else { throw SignInFailure.unavailable }
+        guard action == "SignIn" || services.quota.admits(principal, at: services.now()) else {
+            throw SignInFailure.unavailable
+        }
         let credentials = try services.sessionKeys.tokens().issue(session, in: reference.account, accessKeyID: key)
         var fields = fields(action, of: signIn.person, role: signIn.role.arn, from: origin)
         fields.add(.issuedKey, key)
         fields.add(.issuedTo, principal.arn)
         fields.add(.detail, "client=\(signIn.client)")
         guard await writeAuditRecord(fields.with(.ok)) else { throw SignInFailure.unavailable }
-        return Grant(session: signIn, credentials: credentials, arn: principal.arn, expiresIn: Int(session.expiresAt - now))
+        return Grant(
+            session: signIn, credentials: credentials, arn: principal.arn, expiresIn: Int(session.expiresAt - now))
     }
 
     // MARK: Auditing
@@ -210,11 +239,15 @@ package struct SignInService: Sendable {
 
     /// Anyone with an account at the provider can trigger these records, so they share the audit rate limit of callers
     /// without permissions.
-    private func auditRefusal(_ action: String, of person: Person, role: String?, _ message: String? = nil, from origin: SignInOrigin) {
+    private func auditRefusal(
+        _ action: String, of person: Person, role: String?, _ message: String? = nil, from origin: SignInOrigin
+    ) {
         guard let recorder = services.recorder, recorder.trail.recording.isRecordingCalls else { return }
         var fields = fields(action, of: person, role: role, from: origin).with(.denied)
         fields.add(.errorCode, "AccessDenied")
-        fields.add(.errorMessage, message ?? (role == nil ? "No role admits the person." : "The role does not admit the person."))
+        fields.add(
+            .errorMessage,
+            message ?? (role == nil ? "No role admits the person." : "The role does not admit the person."))
         if recorder.admits(refusal: fields) { recorder.trail.recordEvent(fields) }
     }
 

@@ -85,9 +85,11 @@ extension SignInSession {
         try reader.expect(Self.format)
         self.init(
             person: try Person(from: &reader),
-            role: SignInRole(account: try reader.account(), id: try reader.text(), name: try reader.text(), arn: try reader.text()),
+            role: SignInRole(
+                account: try reader.account(), id: try reader.text(), name: try reader.text(), arn: try reader.text()),
             client: try reader.text(), address: try reader.optionalText(max: .max), keyNumber: try reader.number(),
-            binding: try reader.optionalText(max: .max), startedAt: try reader.timestamp(), endsAt: try reader.timestamp())
+            binding: try reader.optionalText(max: .max), startedAt: try reader.timestamp(),
+            endsAt: try reader.timestamp())
     }
 }
 
@@ -96,5 +98,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func texts() throws(DecodingFailure) -> [String] { try list { reader throws(DecodingFailure) in try reader.text() } }
+    fileprivate mutating func texts() throws(DecodingFailure) -> [String] {
+        try list { reader throws(DecodingFailure) in try reader.text() }
+    }
 }

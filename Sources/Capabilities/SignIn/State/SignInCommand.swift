@@ -110,7 +110,8 @@ extension SignInCommand: StateCommand {
 
     func wrappedKeys(of account: AccountID) -> [WrappedKey] {
         switch self {
-        case .configure(let stored): WrappedKey.all(stored?.wrappedSecret.map { [$0] } ?? [], in: .signIn, key: SignInKey.settings)
+        case .configure(let stored):
+            WrappedKey.all(stored?.wrappedSecret.map { [$0] } ?? [], in: .signIn, key: SignInKey.settings)
         case .offer, .begin, .end, .endPerson, .sweep, .revokeConsoleSession, .endInAccount: []
         }
     }
@@ -121,7 +122,8 @@ extension SignInCommand: StateCommand {
         switch self {
         case .configure(let stored): try transition.configureSignIn(stored, in: &txn)
         case .offer(let session): try transition.offer(session, in: &txn)
-        case .begin(let id, let role, let binding): try transition.beginSignIn(id, role: role, binding: binding, in: &txn)
+        case .begin(let id, let role, let binding):
+            try transition.beginSignIn(id, role: role, binding: binding, in: &txn)
         case .end(let id): try transition.endSignIn(id, in: &txn)
         case .endPerson(let name): try transition.endSignIns(of: name, in: &txn)
         case .sweep(let keys): try transition.sweepSignIns(keys, in: &txn)

@@ -24,10 +24,11 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     /// How long a session can be renewed.
     package var sessionSeconds = sessionSecondsDefault
 
-    package init(issuer: String, clientId: String, publicUrl: String) { 
-    self.issuer = issuer
-    self.clientId = clientId
-    self.publicUrl = publicUrl }
+    package init(issuer: String, clientId: String, publicUrl: String) {
+        self.issuer = issuer
+        self.clientId = clientId
+        self.publicUrl = publicUrl
+    }
 
     /// The redirect URI that the operator registers at the provider.
     package var redirectURL: String { publicUrl + "/v1/callback" }
@@ -44,16 +45,22 @@ package struct SignInSettings: Codable, Equatable, Sendable {
     /// - Parameter allowsShortSessions: Allows session limits below 15 minutes, for testing.
     func check(allowsShortSessions: Bool) throws(OperatorError) {
         guard Issuer(url: issuer) != nil, issuer.hasPrefix("https://"), issuer.utf8.count <= 255 else {
-            throw OperatorError("--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")
+            throw OperatorError(
+                "--issuer must be the provider's URL without a query, like https://login.example.org/realms/staff")
         }
-        guard let origin = Issuer(url: publicUrl), publicUrl == "https://\(origin.name)", !origin.name.contains("/"), origin.name.count <= 255 else {
-            throw OperatorError("--public-url must be https:// and a host without a path, like https://conclave.example.org:8443")
+        guard let origin = Issuer(url: publicUrl), publicUrl == "https://\(origin.name)", !origin.name.contains("/"),
+            origin.name.count <= 255
+        else {
+            throw OperatorError(
+                "--public-url must be https:// and a host without a path, like https://conclave.example.org:8443")
         }
         let words = [
-            ("--client-id", [clientId]), ("--scope", scopes), ("--groups-claim", [groupsClaim]), ("--name-claim", nameClaim.map { [$0] } ?? []),
+            ("--client-id", [clientId]), ("--scope", scopes), ("--groups-claim", [groupsClaim]),
+            ("--name-claim", nameClaim.map { [$0] } ?? []),
             ("--mfa-amr", mfaAmr), ("--mfa-acr", mfaAcr),
         ]
-        for (flag, values) in words where values.count > 32 || values.contains(where: { !$0.isVisibleASCII || $0.utf8.count > 255 }) {
+        for (flag, values) in words
+        where values.count > 32 || values.contains(where: { !$0.isVisibleASCII || $0.utf8.count > 255 }) {
             throw OperatorError("\(flag) takes at most 32 values, each of 1 to 255 ASCII characters without blanks")
         }
         guard scopes.contains("openid") else { throw OperatorError("the scopes must include openid") }

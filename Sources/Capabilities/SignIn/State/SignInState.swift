@@ -7,7 +7,8 @@ internal import State
 
 /// The commands and tables that sign-in adds to the replicated state. None of it is replicated to other regions.
 enum SignInState {
-    static let description = StateDescription(commands: [SignInCommand.self], tables: [.signIn], observers: [SignInRestoreObserver()])
+    static let description = StateDescription(
+        commands: [SignInCommand.self], tables: [.signIn], observers: [SignInRestoreObserver()])
 }
 
 extension StateTables {
@@ -17,7 +18,8 @@ extension StateTables {
 extension TableDescription {
     /// Maps a ``SignInKey`` to its sealed row.
     static let signIn = TableDescription(
-        "signIn", snapshotOrder: 26, sweep: .sealed(.signIn) { row, key, step in key == SignInKey.settings ? try step.rewrap(settings: row) : row },
+        "signIn", snapshotOrder: 26,
+        sweep: .sealed(.signIn) { row, key, step in key == SignInKey.settings ? try step.rewrap(settings: row) : row },
         verify: nil)
 }
 
@@ -37,24 +39,33 @@ enum SignInKey {
 
     /// The key of the row that stores when an account last ended the sessions of the person with that
     /// ``Person/sessionPrefix``.
-    static func lastEnded(of person: [UInt8], in account: AccountID) -> [UInt8] { [5] + digest(Array(account.description.utf8) + person) }
+    static func lastEnded(of person: [UInt8], in account: AccountID) -> [UInt8] {
+        [5] + digest(Array(account.description.utf8) + person)
+    }
 
     /// The key prefix shared by the revocations of all console sessions that were opened with the same access key as
     /// the caller's.
-    static func revocationPrefix(forAccessKeyOf caller: Principal) -> [UInt8] { [4] + digest(Array("\(caller.account)/\(caller.session?.key?.id ?? "")".utf8)) }
+    static func revocationPrefix(forAccessKeyOf caller: Principal) -> [UInt8] {
+        [4] + digest(Array("\(caller.account)/\(caller.session?.key?.id ?? "")".utf8))
+    }
 
     /// The key of the row that marks the caller's console session as revoked. The row stores when the session would
     /// have expired.
-    static func revocation(of caller: Principal) -> [UInt8] { revocationPrefix(forAccessKeyOf: caller) + digest(Array(caller.accessKeyID.utf8)) }
+    static func revocation(of caller: Principal) -> [UInt8] {
+        revocationPrefix(forAccessKeyOf: caller) + digest(Array(caller.accessKeyID.utf8))
+    }
 
-    static func digest(_ bytes: [UInt8]) -> [UInt8] { SHA256.hash(bytes.span.bytes).withUnsafeBytes { [UInt8]($0.prefix(16)) } }
+    static func digest(_ bytes: [UInt8]) -> [UInt8] {
+        SHA256.hash(bytes.span.bytes).withUnsafeBytes { [UInt8]($0.prefix(16)) }
+    }
 }
 
 extension Transition {
     fileprivate func rewrap(settings row: [UInt8]) throws -> [UInt8] {
         var stored = try ByteReader.decode(row.span.bytes, StoredSignInSettings.init(from:))
         guard let secret = stored.wrappedSecret, isWrappedUnderOldTerm(secret.span.bytes) else { return row }
-        stored.wrappedSecret = try store.keyring.rewrapCredential(secret, accessKeyID: StoredSignInSettings.secretID, account: "", term: keyTerm)
+        stored.wrappedSecret = try store.keyring.rewrapCredential(
+            secret, accessKeyID: StoredSignInSettings.secretID, account: "", term: keyTerm)
         var bytes: [UInt8] = []
         stored.write(to: &bytes)
         return bytes

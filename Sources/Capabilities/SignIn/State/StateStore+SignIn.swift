@@ -14,13 +14,16 @@ extension StateStore {
     /// secret is never sent to a different provider.
     package func signInClient() throws -> (settings: SignInSettings, secret: SecretBytes?)? {
         guard let stored = try storedSignInSettings() else { return nil }
-        let secret = try stored.wrappedSecret.map { try keyring.unwrapCredential($0.span.bytes, accessKeyID: StoredSignInSettings.secretID, account: "") }
+        let secret = try stored.wrappedSecret.map {
+            try keyring.unwrapCredential($0.span.bytes, accessKeyID: StoredSignInSettings.secretID, account: "")
+        }
         return (stored.settings, secret)
     }
 
     /// Returns the sessions that are active at `now` and satisfy `isWanted`, ordered by ID.
     package func signIns(
-        at now: Timestamp, prefix: [UInt8] = [], after id: [UInt8]? = nil, limit: Int = .max, where isWanted: (SignInSession) -> Bool
+        at now: Timestamp, prefix: [UInt8] = [], after id: [UInt8]? = nil, limit: Int = .max,
+        where isWanted: (SignInSession) -> Bool
     ) throws -> [SignInSession] {
         let keys = try sessionKeys().keys
         var found: [SignInSession] = []
@@ -41,7 +44,9 @@ extension StateStore {
         return near.isEmpty ? nil : Array(near.prefix(5))
     }
 
-    func storedSignInSettings() throws -> StoredSignInSettings? { try environment.read { txn in try storedSignInSettings(in: txn) } }
+    func storedSignInSettings() throws -> StoredSignInSettings? {
+        try environment.read { txn in try storedSignInSettings(in: txn) }
+    }
 
     func storedSignInSettings(in txn: borrowing some Transaction & ~Copyable) throws -> StoredSignInSettings? {
         try signInRow(SignInKey.settings, in: txn, StoredSignInSettings.init(from:))
@@ -54,7 +59,9 @@ extension StateStore {
     }
 
     /// Whether the operator or the account has ended the person's sessions since the provider authenticated them.
-    func wasEnded(_ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable) throws -> Bool {
+    func wasEnded(
+        _ person: Person, for account: AccountID, at level: FeatureLevel, in txn: borrowing some Transaction & ~Copyable
+    ) throws -> Bool {
         let names = person.verifiedNames + (level >= .v0_10 ? person.otherNames : [])
         for key in names.map(SignInKey.lastEnded(of:)) + [SignInKey.lastEnded(of: person.sessionPrefix, in: account)] {
             if let time = try timestampRow(key, in: txn), time >= person.verifiedAt { return true }
@@ -80,16 +87,22 @@ extension StateStore {
 
     /// Returns the time after which a row can be removed; nil for the settings row and for a missing row.
     func expiry(ofSignInRow key: [UInt8], in txn: borrowing some Transaction & ~Copyable) throws -> Timestamp? {
-        if key.starts(with: SignInKey.sessions) { return try signInRow(key, in: txn, SignInSession.init(from:))?.endsAt }
-        return key == SignInKey.settings ? nil : try timestampRow(key, in: txn)?.adding(milliseconds: 2 * Person.validMilliseconds)
+        if key.starts(with: SignInKey.sessions) {
+            return try signInRow(key, in: txn, SignInSession.init(from:))?.endsAt
+        }
+        return key == SignInKey.settings
+            ? nil : try timestampRow(key, in: txn)?.adding(milliseconds: 2 * Person.validMilliseconds)
     }
 
     func forEachSignIn(
-        prefix: [UInt8] = [], after id: [UInt8]? = nil, in txn: borrowing some Transaction & ~Copyable, _ visit: (SignInSession) -> Step
+        prefix: [UInt8] = [], after id: [UInt8]? = nil, in txn: borrowing some Transaction & ~Copyable,
+        _ visit: (SignInSession) -> Step
     ) throws {
         let table = tables.signIn
         let prefix = SignInKey.sessions + prefix
-        try table.raw.forEach(prefix: prefix.span.bytes, from: id.map { .after(SignInKey.sessions + $0) } ?? .edge, in: txn) { key, sealed in
+        try table.raw.forEach(
+            prefix: prefix.span.bytes, from: id.map { .after(SignInKey.sessions + $0) } ?? .edge, in: txn
+        ) { key, sealed in
             let row = try keyring.openRecord(sealed, table: table.name, key: key)
             return visit(try decode(table) { try ByteReader.decode(row.span.bytes, SignInSession.init(from:)) })
         }
@@ -100,7 +113,8 @@ extension StateStore {
     }
 
     private func signInRow<Row>(
-        _ key: [UInt8], in txn: borrowing some Transaction & ~Copyable, _ read: (inout ByteReader) throws(DecodingFailure) -> Row
+        _ key: [UInt8], in txn: borrowing some Transaction & ~Copyable,
+        _ read: (inout ByteReader) throws(DecodingFailure) -> Row
     ) throws -> Row? {
         guard let row = try open(tables.signIn, key: key.span.bytes, in: txn) else { return nil }
         return try decode(tables.signIn) { try ByteReader.decode(row.span.bytes, read) }
@@ -115,7 +129,8 @@ extension SessionKeys {
     /// - Returns: Nil if the key is unknown, or was retired so long ago that no session signed with it can still be
     ///   valid.
     func key(_ number: UInt32, at now: Timestamp) -> Key? {
-        let old = retired.filter { now < $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) }.map(\.key)
+        let old = retired.filter { now < $0.signedUntil.adding(milliseconds: Self.sessionSecondsMax * 1_000) }.map(
+            \.key)
         return ([current, next].compactMap { $0 } + old).first { $0.number == number }
     }
 }

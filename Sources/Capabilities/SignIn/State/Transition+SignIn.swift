@@ -31,7 +31,8 @@ extension Transition {
     }
 
     mutating func beginSignIn(_ id: [UInt8], role: String, binding: String, in txn: inout WriteTransaction) throws {
-        guard var session = try store.signIn(id, in: txn), session.binding == nil, session.role.id == role, mutation.at < session.endsAt,
+        guard var session = try store.signIn(id, in: txn), session.binding == nil, session.role.id == role,
+            mutation.at < session.endsAt,
             let settings = try store.storedSignInSettings(in: txn)?.settings
         else { throw StoreFailure.accessChanged }
         session.binding = binding
@@ -48,7 +49,9 @@ extension Transition {
     mutating func endSignIns(of name: String, in txn: inout WriteTransaction) throws {
         // Match by subject, since a person's email address may have changed between two sign-ins.
         let isAnyName = mutation.level >= .v0_10
-        let subjects = Set(try signIns(in: txn) { isAnyName ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }.map(\.subject))
+        let subjects = Set(
+            try signIns(in: txn) { isAnyName ? $0.person.hasName(name) : $0.person.hasVerifiedName(name) }.map(
+                \.subject))
         try end(try signIns(in: txn) { subjects.contains($0.person.sessionPrefix) }, in: &txn)
         // Record the time, since the person may be on the role selection page right now.
         let key = SignInKey.lastEnded(of: name)
@@ -96,7 +99,9 @@ extension Transition {
         }
     }
 
-    private func signIns(prefix: [UInt8] = [], in txn: borrowing WriteTransaction, where isWanted: (SignInSession) -> Bool) throws -> [Summary] {
+    private func signIns(
+        prefix: [UInt8] = [], in txn: borrowing WriteTransaction, where isWanted: (SignInSession) -> Bool
+    ) throws -> [Summary] {
         var found: [Summary] = []
         try store.forEachSignIn(prefix: prefix, in: txn) { session in
             if isWanted(session) { found.append(Summary(session)) }
@@ -117,6 +122,8 @@ extension Transition {
             let key = SignInKey.sessions + session.id
             try delete(tables.signIn, key: key.span.bytes, in: &txn)
         }
-        for account in Set(sessions.map(\.account)).sorted(by: { $0.rawValue < $1.rawValue }) { try advanceAccountRevision(account, in: &txn) }
+        for account in Set(sessions.map(\.account)).sorted(by: { $0.rawValue < $1.rawValue }) {
+            try advanceAccountRevision(account, in: &txn)
+        }
     }
 }

@@ -34,7 +34,9 @@ struct SignInSweeper: LeaderTask {
 private struct ExpiringRows: RowGroup {
     static var table: TableDescription { .signIn }
 
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp] {
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
+    {
         try store.expiry(ofSignInRow: key, in: txn).map { [Self(): $0] } ?? [:]
     }
 }

@@ -76,7 +76,9 @@ enum EntryCoding {
             for _ in 0..<count { nodes.append(NodeID(try reader.littleEndian())) }
             sets.append(nodes)
         }
-        guard let membership = Membership(sets: sets, generation: generation, featureLevel: level) else { throw .unknownValue }
+        guard let membership = Membership(sets: sets, generation: generation, featureLevel: level) else {
+            throw .unknownValue
+        }
         return membership
     }
 
@@ -124,6 +126,8 @@ enum EntryCoding {
         let byteCount: UInt64 = try reader.littleEndian()
         let membership = try membership(&reader)
         let hash = try reader.bytes(Int(try reader.littleEndian(UInt32.self)))
-        return SnapshotMeta(image: image, membership: membership, membershipIndex: membershipIndex, byteCount: byteCount, contentHash: hash)
+        return SnapshotMeta(
+            image: image, membership: membership, membershipIndex: membershipIndex, byteCount: byteCount,
+            contentHash: hash)
     }
 }

@@ -6,7 +6,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func littleEndian<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure) -> Number {
+    mutating func littleEndian<Number: FixedWidthInteger>(_ type: Number.Type = Number.self) throws(DecodingFailure)
+        -> Number
+    {
         try number(type).byteSwapped
     }
 

@@ -43,9 +43,12 @@ package final class AdmissionControl: Sendable {
     ///   - byteCount: The memory that the entry holds while it waits.
     ///   - completion: May be called before this method returns.
     /// - Returns: The entry's number, or nil if the queue has no room. In that case `completion` is never called.
-    func enqueue(_ cost: CostClass, for share: CallerShare, byteCount: Int, _ completion: @escaping Completion) -> UInt64? {
+    func enqueue(_ cost: CostClass, for share: CallerShare, byteCount: Int, _ completion: @escaping Completion)
+        -> UInt64?
+    {
         let (number, started, dropped) = queues.withLock { queues in
-            let number = queues[cost, default: Queue(cost.limits)].add(completion, for: share, byteCount: byteCount, at: .now)
+            let number = queues[cost, default: Queue(cost.limits)].add(
+                completion, for: share, byteCount: byteCount, at: .now)
             let started = Self.startAll(in: &queues[cost, default: Queue(cost.limits)])
             return (number, started, queues[cost]?.dropExcess(newest: share) ?? [])
         }
@@ -67,7 +70,8 @@ package final class AdmissionControl: Sendable {
 
     /// Drops the entries that have waited too long.
     func everySecond() {
-        let dropped = queues.withLock { queues in Array(queues.keys).flatMap { queues[$0]?.dropExpired(at: .now) ?? [] } }
+        let dropped = queues.withLock { queues in Array(queues.keys).flatMap { queues[$0]?.dropExpired(at: .now) ?? [] }
+        }
         for entry in dropped { entry.item(nil) }
     }
 

@@ -40,8 +40,12 @@ extension Call {
     }
 
     /// Like ``read(_:)``, but runs a potentially slow query off the event loop.
-    package func readOffloaded<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError) -> Reply<Value> {
-        try read { _ in () }.flatMap { [cluster = services.state] _ throws(APIError) in try offload { try cluster.query(query) } }
+    package func readOffloaded<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value)
+        throws(APIError) -> Reply<Value>
+    {
+        try read { _ in () }.flatMap { [cluster = services.state] _ throws(APIError) in
+            try offload { try cluster.query(query) }
+        }
     }
 
     /// Whether the whole call needs a turn, rather than only the jobs that it offloads.
@@ -54,7 +58,9 @@ extension Call {
     }
 
     /// Runs `body` on the call's event loop once the caller gets a turn. The turn lasts until the reply is complete.
-    func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws(APIError) -> Reply<Value>) throws(APIError) -> Reply<Value> {
+    func inTurn<Value: Sendable>(_ body: @escaping @Sendable () throws(APIError) -> Reply<Value>) throws(APIError)
+        -> Reply<Value>
+    {
         let before = try services.authorizer.rights(of: self)
         let promise = eventLoop.makePromise(of: Value.self)
         enqueue(endpoint.cost, byteCount: endpoint.cost == .upload ? uploadByteCount : heldByteCount, promise) { turn in
@@ -64,7 +70,10 @@ extension Call {
                     // The caller may have lost its key or a permission while it waited. If so, ``AuthorizationAttempt``
                     // authorizes the call again.
                     let after = try services.authorizer.rights(of: self)
-                    guard state.permit == nil || after.basis == before.basis && after.sourceAccountBasis == before.sourceAccountBasis else { throw .accessChanged }
+                    guard
+                        state.permit == nil
+                            || after.basis == before.basis && after.sourceAccountBasis == before.sourceAccountBasis
+                    else { throw .accessChanged }
                     switch try body() {
                     case .now(let value): promise.succeed(value)
                     case .later(let future): future.cascade(to: promise)
@@ -92,7 +101,8 @@ extension Call {
     private var heldByteCount: Int { 2_048 + (endpoint.cost == .watch ? 0 : 8 * bodyByteCount) }
 
     private func enqueue<Value: Sendable>(
-        _ cost: CostClass, byteCount: Int, _ promise: EventLoopPromise<Value>, start: @escaping @Sendable (AdmissionControl.Turn) -> Void
+        _ cost: CostClass, byteCount: Int, _ promise: EventLoopPromise<Value>,
+        start: @escaping @Sendable (AdmissionControl.Turn) -> Void
     ) {
         let number = services.admission.enqueue(cost, for: CallerShare(of: principal), byteCount: byteCount) { turn in
             if let turn { start(turn) } else { promise.fail(APIError.throttled) }

@@ -31,15 +31,22 @@ extension CostClass {
         case .light: QueueLimits(running: (0, 0, 0), waitingCount: 0, waitingByteCount: 0, timeout: nil)
         case .query:
             QueueLimits(
-                running: (Self.coreCount, Self.coreCount + 1, Self.coreCount + 2), waitingCount: 32_768, waitingByteCount: 64 << 20,
+                running: (Self.coreCount, Self.coreCount + 1, Self.coreCount + 2), waitingCount: 32_768,
+                waitingByteCount: 64 << 20,
                 timeout: .seconds(5))
-        case .revocation: QueueLimits(running: (1, 2, 4), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(20))
+        case .revocation:
+            QueueLimits(running: (1, 2, 4), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(20))
         // A watcher stays queued for the whole call and never runs. The `watchers-max` setting supplies `waitingCount`.
         case .watch: QueueLimits(running: (0, 0, 0), waitingCount: 0, waitingByteCount: 128 << 20, timeout: nil)
-        case .status: QueueLimits(running: (8, 16, 256), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(10))
-        case .scan: QueueLimits(running: (2, 4, 16), waitingCount: 256, waitingByteCount: 16 << 20, timeout: .seconds(10))
+        case .status:
+            QueueLimits(running: (8, 16, 256), waitingCount: 1_024, waitingByteCount: 16 << 20, timeout: .seconds(10))
+        case .scan:
+            QueueLimits(running: (2, 4, 16), waitingCount: 256, waitingByteCount: 16 << 20, timeout: .seconds(10))
         // The server has memory for three maximum-size uploads, so one caller holds at most two thirds of that memory.
-        case .upload: QueueLimits(running: (1, 2, 3), waitingCount: 64, waitingByteCount: HTTPLimits.uploadBytesMax, timeout: .seconds(30))
+        case .upload:
+            QueueLimits(
+                running: (1, 2, 3), waitingCount: 64, waitingByteCount: HTTPLimits.uploadBytesMax, timeout: .seconds(30)
+            )
         }
     }
 }

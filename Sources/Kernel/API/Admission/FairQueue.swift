@@ -13,7 +13,9 @@ extension CallerShare {
         let session = principal.session
         // The root can name its federated users freely, so they all count against the root's share.
         let isRoot = principal.isRoot || session?.source == .federatedUser(of: nil)
-        self.init(account: principal.account, caller: session?.signIn.map { "person \($0.person)" } ?? (isRoot ? "root" : principal.ownerID))
+        self.init(
+            account: principal.account,
+            caller: session?.signIn.map { "person \($0.person)" } ?? (isRoot ? "root" : principal.ownerID))
     }
 }
 
@@ -87,8 +89,12 @@ struct FairQueue<Item> {
         guard total.waitingCount > 0, total.running < limits.running.node else { return nil }
         let ready = accounts.values.filter { $0.usage.waitingCount > 0 && $0.usage.running < limits.running.account }
         for account in ready.sorted(by: { $0.usage.lastTurn < $1.usage.lastTurn }) {
-            let callers = account.callers.values.lazy.filter { [limits] in !$0.waiting.isEmpty && $0.usage.running < limits.running.caller }
-            guard let caller = callers.min(by: { $0.usage.lastTurn < $1.usage.lastTurn }), let entry = caller.waiting.popFirst() else { continue }
+            let callers = account.callers.values.lazy.filter { [limits] in
+                !$0.waiting.isEmpty && $0.usage.running < limits.running.caller
+            }
+            guard let caller = callers.min(by: { $0.usage.lastTurn < $1.usage.lastTurn }),
+                let entry = caller.waiting.popFirst()
+            else { continue }
             // Copy the slice now and then, because it keeps already dequeued elements alive.
             if caller.waiting.startIndex > caller.waiting.count { caller.waiting = Array(caller.waiting)[...] }
             updateWaiting(entry, -1, account, caller)
@@ -104,7 +110,8 @@ struct FairQueue<Item> {
     mutating func startNow(for share: CallerShare) -> Bool {
         let (account, caller) = register(share)
         defer { removeIfIdle(share) }
-        guard total.running < limits.running.node, account.usage.running < limits.running.account, caller.usage.running < limits.running.caller
+        guard total.running < limits.running.node, account.usage.running < limits.running.account,
+            caller.usage.running < limits.running.caller
         else { return false }
         start(account, caller)
         return true
@@ -140,13 +147,16 @@ struct FairQueue<Item> {
     mutating func dropExcess(newest: CallerShare) -> [Entry] {
         var dropped: [Entry] = []
         while total.waitingCount > limits.waitingCount || total.waitingByteCount > limits.waitingByteCount {
-            let size: (Usage) -> Int = total.waitingByteCount > limits.waitingByteCount ? { $0.waitingByteCount } : { $0.waitingCount }
+            let size: (Usage) -> Int =
+                total.waitingByteCount > limits.waitingByteCount ? { $0.waitingByteCount } : { $0.waitingCount }
             func rank(_ usage: Usage, isNewest: Bool) -> (Int, Int) { (size(usage), isNewest ? 1 : 0) }
             let account = accounts.max {
-                rank($0.value.usage, isNewest: $0.key == newest.account) < rank($1.value.usage, isNewest: $1.key == newest.account)
+                rank($0.value.usage, isNewest: $0.key == newest.account)
+                    < rank($1.value.usage, isNewest: $1.key == newest.account)
             }
             let caller = account?.value.callers.max {
-                rank($0.value.usage, isNewest: $0.key == newest.caller) < rank($1.value.usage, isNewest: $1.key == newest.caller)
+                rank($0.value.usage, isNewest: $0.key == newest.caller)
+                    < rank($1.value.usage, isNewest: $1.key == newest.caller)
             }
             guard let last = caller?.value.waiting.last, let entry = remove(last.number, of: last.share) else { break }
             dropped.append(entry)
@@ -156,7 +166,9 @@ struct FairQueue<Item> {
 
     mutating func dropExpired(at now: ContinuousClock.Instant) -> [Entry] {
         guard let timeout = limits.timeout else { return [] }
-        let expired = accounts.values.flatMap(\.callers.values).flatMap { $0.waiting.prefix { now - $0.addedAt >= timeout } }
+        let expired = accounts.values.flatMap(\.callers.values).flatMap {
+            $0.waiting.prefix { now - $0.addedAt >= timeout }
+        }
         return expired.compactMap { remove($0.number, of: $0.share) }
     }
 
@@ -165,12 +177,14 @@ struct FairQueue<Item> {
         let account = accounts[share.account] ?? Account()
         let caller = account.callers[share.caller] ?? Caller()
         counter += 1
-        if account.usage.isIdle { 
-        account.usage.lastTurn = counter
-        accounts[share.account] = account }
-        if caller.usage.isIdle { 
-        caller.usage.lastTurn = counter
-        account.callers[share.caller] = caller }
+        if account.usage.isIdle {
+            account.usage.lastTurn = counter
+            accounts[share.account] = account
+        }
+        if caller.usage.isIdle {
+            caller.usage.lastTurn = counter
+            account.callers[share.caller] = caller
+        }
         return (account, caller)
     }
 

@@ -29,7 +29,10 @@ package final class ThrottledCallers: Sendable {
             if let known = callers[share], now - known.lastThrottledAt > Self.period { callers[share] = nil }
             guard callers[share] != nil || callers.count < Self.countMax else { return }
             var caller =
-                callers[share] ?? Caller(account: account, name: Self.name(of: principal, partition), action: action, firstThrottledAt: now, lastThrottledAt: now)
+                callers[share]
+                ?? Caller(
+                    account: account, name: Self.name(of: principal, partition), action: action, firstThrottledAt: now,
+                    lastThrottledAt: now)
             caller.action = action
             caller.count += 1
             caller.lastThrottledAt = now
@@ -41,7 +44,9 @@ package final class ThrottledCallers: Sendable {
     package func persistentlyThrottled(at now: ContinuousClock.Instant = .now) -> [Caller] {
         callers.withLock { callers in
             callers = callers.filter { now - $0.value.lastThrottledAt <= Self.period }
-            return callers.values.filter { $0.lastThrottledAt - $0.firstThrottledAt >= Self.period }.sorted { $0.count > $1.count }
+            return callers.values.filter { $0.lastThrottledAt - $0.firstThrottledAt >= Self.period }.sorted {
+                $0.count > $1.count
+            }
         }
     }
 

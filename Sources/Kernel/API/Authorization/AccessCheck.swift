@@ -13,11 +13,15 @@ package struct AccessCheck {
     package var policy: Policy?
 
     /// - Parameter input: See ``Operation/condition(_:of:)``.
-    package init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ input: @escaping ConditionValues) throws(APIError) {
+    package init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ input: @escaping ConditionValues)
+        throws(APIError)
+    {
         try self.init(call, rights, on: resource, try Self.describe(resource, call, rights, input))
     }
 
-    init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription) throws(APIError) {
+    init(_ call: Call, _ rights: CallerRights, on resource: Resource, _ description: ResourceDescription)
+        throws(APIError)
+    {
         guard let name = description.name else { throw .invalidName }
         self.resource = resource
         self.name = name
@@ -38,7 +42,8 @@ package struct AccessCheck {
             let identities = try call.services.identities.current(call.account)?.identities
             let identity = identities?.resourceAttributes(of: arn)
             return ResourceDescription(
-                name: arn == "*" ? .any(in: account) : name(ofIdentity: identity?.arn ?? arn, owner: account), displayName: shown,
+                name: arn == "*" ? .any(in: account) : name(ofIdentity: identity?.arn ?? arn, owner: account),
+                displayName: shown,
                 conditions: { key in
                     guard case .text(let text)? = input(key) else { return input(key) ?? identity?.condition(key) }
                     return .text(identities?.canonicalARN(policy: text) ?? text)
@@ -46,7 +51,8 @@ package struct AccessCheck {
         case .renamed(let arn, let newName, let newPath):
             let identity = try call.services.identities.current(call.account)?.identities.resourceAttributes(of: arn)
             let new = renamed(identity?.arn ?? arn, to: newName, path: newPath)
-            return ResourceDescription(name: ResourceName(arn: new), displayName: new, conditions: { input($0) ?? identity?.condition($0) })
+            return ResourceDescription(
+                name: ResourceName(arn: new), displayName: new, conditions: { input($0) ?? identity?.condition($0) })
         }
     }
 
@@ -62,11 +68,14 @@ package struct AccessCheck {
     ///
     /// - Parameter arn: For example, `arn:aws:iam::123456789012:user/path/name`.
     private static func renamed(_ arn: String, to name: String?, path: String?) -> String {
-        guard let pathStart = arn.firstIndex(of: "/"), let nameStart = arn.lastIndex(of: "/").map(arn.index(after:)) else { return arn }
+        guard let pathStart = arn.firstIndex(of: "/"), let nameStart = arn.lastIndex(of: "/").map(arn.index(after:))
+        else { return arn }
         return "\(arn[..<pathStart])\(path ?? String(arn[pathStart..<nameStart]))\(name ?? String(arn[nameStart...]))"
     }
 
-    package func isAllowed(_ action: Action) throws(APIError) -> Bool { isLockoutExemption(action) ? true : try decide(action).isAllowed }
+    package func isAllowed(_ action: Action) throws(APIError) -> Bool {
+        isLockoutExemption(action) ? true : try decide(action).isAllowed
+    }
 
     /// Whether a statement explicitly denies the action, regardless of what other statements allow.
     package func isDenied(_ action: Action) throws(APIError) -> Bool { try decide(action).isForbidden }
@@ -74,7 +83,9 @@ package struct AccessCheck {
     /// Returns AWS's access-denied message, or nil if the action is allowed.
     package func refusal(of action: Action) throws(APIError) -> String? {
         let principal = facts.call.principal
-        guard !isLockoutExemption(action), let refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName) else { return nil }
+        guard !isLockoutExemption(action),
+            let refusal = try decide(action).refusal(of: action, to: principal.arn, on: displayName)
+        else { return nil }
         return facts.call.services.authorizer.runnerSessions?.clarify(refusal, of: action, to: principal) ?? refusal
     }
 

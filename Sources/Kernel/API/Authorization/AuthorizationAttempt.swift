@@ -19,14 +19,19 @@ package struct AccessRequirement: Sendable {
     /// it names.
     ///
     /// - Throws: AccessDeniedException.
-    package func require(of rights: CallerRights, _ call: Call) throws(APIError) { try require(of: rights, on: call.resource, call) }
+    package func require(of rights: CallerRights, _ call: Call) throws(APIError) {
+        try require(of: rights, on: call.resource, call)
+    }
 
     /// Like ``require(of:_:)``, but with the call's resource already looked up.
     package func require(of rights: CallerRights, on resource: Resource, _ call: Call) throws(APIError) {
         let check = try AccessCheck(call, rights, on: resource, condition)
         try check.require(action)
         for permission in additionalPermissions {
-            let other = if let resource = permission.resource { try AccessCheck(call, rights, on: resource, condition) } else { check }
+            let other =
+                if let resource = permission.resource { try AccessCheck(call, rights, on: resource, condition) } else {
+                    check
+                }
             try other.require(Action(permission.action))
         }
     }
@@ -55,7 +60,8 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
             try Reply.result { () throws(APIError) in try authorize(call) }.flatMap { decision throws(APIError) in
                 switch decision {
                 case .success(let allowed):
-                    return try Reply.result { () throws(APIError) in try body(allowed) }.flatMap { result throws(APIError) in
+                    return try Reply.result { () throws(APIError) in try body(allowed) }.flatMap {
+                        result throws(APIError) in
                         try conclude(result, allowed, since: index)
                     }
                 case .failure(let denial):
@@ -88,9 +94,13 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
         }
     }
 
-    private func conclude(_ result: Result<Value, APIError>, _ allowed: Call, since index: UInt64) throws(APIError) -> Reply<Value> {
+    private func conclude(_ result: Result<Value, APIError>, _ allowed: Call, since index: UInt64) throws(APIError)
+        -> Reply<Value>
+    {
         if case .failure(let error) = result, error.isOutdated(for: allowed) { return try retry(insteadOf: error) }
-        guard authorizer.applier.accessIndex != index, result.revealsState(isRead: requirement.isReadOnly) else { return .now(try result.get()) }
+        guard authorizer.applier.accessIndex != index, result.revealsState(isRead: requirement.isReadOnly) else {
+            return .now(try result.get())
+        }
         // The result may reflect state that is newer than the authorization, so authorize again.
         return try Reply.result { () throws(APIError) in
             try caughtUp(allowed).flatMap { call throws(APIError) in try authorize(call) }
@@ -114,7 +124,9 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     private func caughtUp(_ call: Call) throws(APIError) -> Reply<Call> {
         try call.current().flatMap { call throws(APIError) in
             if attemptsLeft == Authorizer.attemptsMax { return .now(call) }
-            return try call.withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ in call }
+            return try call.withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ in
+                call
+            }
         }
     }
 

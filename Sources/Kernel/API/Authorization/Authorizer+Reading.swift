@@ -20,7 +20,8 @@ extension Authorizer {
     ) throws(APIError) -> Reply<Value> {
         if let value = try readWithoutWaiting(resource, call, discarding: discard, body) { return .now(value) }
         return try call.current().flatMap { call throws(APIError) in
-            try call.withAPIErrors { () throws(StateFailure) in try call.state.read(resource) { _ in () } }.map { _ throws(APIError) in
+            try call.withAPIErrors { () throws(StateFailure) in try call.state.read(resource) { _ in () } }.map {
+                _ throws(APIError) in
                 try run(body, call, try rights(of: call), currentAt: nil, discard)
             }
         }
@@ -29,10 +30,13 @@ extension Authorizer {
     /// The fast path of ``read(_:_:discarding:_:)``. Returns nil if the read would have to wait, which is rare after
     /// the read barrier. Its closures do not escape, so they need no allocation.
     func readWithoutWaiting<Value>(
-        _ resource: ResourceKey?, _ call: Call, discarding discard: (Value) -> Void, _ body: (Call, CallerRights) throws(APIError) -> Value
+        _ resource: ResourceKey?, _ call: Call, discarding discard: (Value) -> Void,
+        _ body: (Call, CallerRights) throws(APIError) -> Value
     ) throws(APIError) -> Value? {
         let index = applier.accountIndex
-        guard call.state.isCurrent, resource.map(applier.isVisible) ?? applier.isEverythingVisible, let rights = cachedRights(of: call) else {
+        guard call.state.isCurrent, resource.map(applier.isVisible) ?? applier.isEverythingVisible,
+            let rights = cachedRights(of: call)
+        else {
             return nil
         }
         return try run(body, call, rights, currentAt: index, discard)
@@ -40,13 +44,16 @@ extension Authorizer {
 
     /// Runs `body` with the caller's current rights, and reruns it if they changed meanwhile. Meant for jobs off the
     /// event loop.
-    package func withStableRights<Value>(of call: Call, _ body: (CallerRights) throws(APIError) -> Value) throws(APIError) -> Value {
+    package func withStableRights<Value>(of call: Call, _ body: (CallerRights) throws(APIError) -> Value)
+        throws(APIError) -> Value
+    {
         try run({ _, rights throws(APIError) in try body(rights) }, call, try rights(of: call), currentAt: nil) { _ in }
     }
 
     /// - Parameter index: The ``Applier/accountIndex`` at which `initialRights` is known to be current.
     private func run<Value>(
-        _ body: (Call, CallerRights) throws(APIError) -> Value, _ call: Call, _ initialRights: CallerRights, currentAt index: UInt64?,
+        _ body: (Call, CallerRights) throws(APIError) -> Value, _ call: Call, _ initialRights: CallerRights,
+        currentAt index: UInt64?,
         _ discard: (Value) -> Void
     ) throws(APIError) -> Value {
         var before = initialRights
@@ -55,7 +62,11 @@ extension Authorizer {
             do throws(APIError) { result = .success(try body(call, before)) } catch { result = .failure(error) }
             if applier.accountIndex == index { return try result.get() }
             let after = Result { () throws(APIError) in try rights(of: call) }
-            if case .success(let after) = after, after.basis == before.basis, after.sourceAccountBasis == before.sourceAccountBasis { return try result.get() }
+            if case .success(let after) = after, after.basis == before.basis,
+                after.sourceAccountBasis == before.sourceAccountBasis
+            {
+                return try result.get()
+            }
             if case .success(let value) = result { discard(value) }
             before = try after.get()
         }

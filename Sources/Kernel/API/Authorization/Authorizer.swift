@@ -32,12 +32,16 @@ package struct Authorizer: Sendable {
     func perform(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         guard let claim = call.principal.runnerClaim else { return try authorizeAndRun(task, call) }
         guard let runnerSessions else { throw .unrecognizedClient }
-        return try runnerSessions.requireActiveClaim(claim, call).flatMap { call throws(APIError) in try authorizeAndRun(task, call) }
+        return try runnerSessions.requireActiveClaim(claim, call).flatMap { call throws(APIError) in
+            try authorizeAndRun(task, call)
+        }
     }
 
     private func authorizeAndRun(_ task: PreparedCall, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         if call.endpoint.operation.isSelfAuthorizing { return try task.perform(call) }
-        if call.principal.hasRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent, case .other = task.resource {
+        if call.principal.hasRootKey, call.endpoint.operation.isReadOnly, !call.state.isCurrent,
+            case .other = task.resource
+        {
             // The read must wait for the barrier anyway, and only after the barrier is a denying resource policy
             // certain to be visible.
             return try call.state.current().flatMap { state throws(APIError) in
@@ -48,7 +52,8 @@ package struct Authorizer: Sendable {
         }
         if isUnrestrictedRoot(call, on: task.resource) { return try performAsRoot(task, call) }
         let requirement = AccessRequirement(
-            action: call.endpoint.policyAction, additionalPermissions: task.additionalPermissions, condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
+            action: call.endpoint.policyAction, additionalPermissions: task.additionalPermissions,
+            condition: task.condition, isReadOnly: call.endpoint.operation.isReadOnly)
         let attempt = AuthorizationAttempt(authorizer: self, requirement: requirement, call: call, body: task.perform)
         return try call.endpoint.operation.isOneProposal ? attempt.runOptimistically() : attempt.run()
     }
@@ -92,7 +97,9 @@ package struct Authorizer: Sendable {
     }
 
     /// Creates an access check for a running call that reaches another resource, or needs another permission.
-    package func check(_ resource: Resource, _ call: Call, condition: @escaping ConditionValues = { _ in nil }) throws(APIError) -> AccessCheck {
+    package func check(_ resource: Resource, _ call: Call, condition: @escaping ConditionValues = { _ in nil })
+        throws(APIError) -> AccessCheck
+    {
         try AccessCheck(call, try rights(of: call), on: resource, condition)
     }
 
@@ -113,7 +120,9 @@ package struct Authorizer: Sendable {
     /// Returns the caller's rights if they were cached after the last change to any account. This is the usual case,
     /// and costs one lookup.
     func cachedRights(of call: Call) -> CallerRights? {
-        cache.rights(of: call.principal, through: applier.accountIndex).flatMap { $0.basis.account == call.account ? $0 : nil }
+        cache.rights(of: call.principal, through: applier.accountIndex).flatMap {
+            $0.basis.account == call.account ? $0 : nil
+        }
     }
 
     /// Returns the caller's rights, based on the current state of its account.
@@ -122,7 +131,8 @@ package struct Authorizer: Sendable {
     package func rights(of call: Call) throws(APIError) -> CallerRights {
         if let known = cachedRights(of: call) { return known }
         guard let account = try directory.current(call.account),
-            let rights = try cache.rights(of: call.principal, in: account, sourceAccount: try directory.sourceAccount(of: call.principal))
+            let rights = try cache.rights(
+                of: call.principal, in: account, sourceAccount: try directory.sourceAccount(of: call.principal))
         else { throw .unrecognizedClient }
         return rights
     }

@@ -22,7 +22,8 @@ package final class CallerRights: Sendable {
     let person: SignedInPerson?
 
     package init(
-        caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis, sourceAccountBasis: AccessBasis? = nil,
+        caller: Caller, policies: CallerPolicies, tags: [String: String], arn: String, basis: AccessBasis,
+        sourceAccountBasis: AccessBasis? = nil,
         person: SignedInPerson? = nil
     ) {
         self.person = person
@@ -70,9 +71,12 @@ package final class CallerRightsCache: Sendable {
     ) throws(APIError) -> CallerRights? {
         let id = ObjectIdentifier(principal)
         let appliedIndex = min(account.appliedIndex, sourceAccount?.appliedIndex ?? .max)
-        if let cached = entries.value(for: id, where: { $0.rights.basis == account.basis && $0.rights.sourceAccountBasis == sourceAccount?.basis }) {
+        if let cached = entries.value(
+            for: id, where: { $0.rights.basis == account.basis && $0.rights.sourceAccountBasis == sourceAccount?.basis }
+        ) {
             if cached.appliedIndex < appliedIndex {
-                entries.insert(CachedRights(principal: principal, rights: cached.rights, appliedIndex: appliedIndex), for: id)
+                entries.insert(
+                    CachedRights(principal: principal, rights: cached.rights, appliedIndex: appliedIndex), for: id)
             }
             return cached.rights
         }
@@ -84,7 +88,9 @@ package final class CallerRightsCache: Sendable {
             guard person != nil, !(sourceAccount ?? account).identities.isDisabled else { return nil }
         }
         if try directory.hasSignedOut(principal) { return nil }
-        guard let rights = CallerRights(principal, in: account, sourceAccountBasis: sourceAccount?.basis, person: person) else { return nil }
+        guard
+            let rights = CallerRights(principal, in: account, sourceAccountBasis: sourceAccount?.basis, person: person)
+        else { return nil }
         entries.insert(CachedRights(principal: principal, rights: rights, appliedIndex: appliedIndex), for: id)
         return rights
     }
@@ -93,17 +99,23 @@ package final class CallerRightsCache: Sendable {
 extension CallerRights {
     /// - Returns: Nil if the caller no longer exists, or has a policy that cannot be evaluated.
     package convenience init?(
-        _ principal: Principal, in account: IdentityDirectory.Account, sourceAccountBasis: AccessBasis? = nil, person: SignedInPerson? = nil
+        _ principal: Principal, in account: IdentityDirectory.Account, sourceAccountBasis: AccessBasis? = nil,
+        person: SignedInPerson? = nil
     ) {
         let identities = account.identities
         guard let policies = Self.policies(of: principal, identities) else { return nil }
         var tags: [String: String] = [:]
-        for tag in principal.identityID.map(identities.tags(ofPrincipal:)) ?? [] { tags[tag.key.lowercased()] = tag.value }
+        for tag in principal.identityID.map(identities.tags(ofPrincipal:)) ?? [] {
+            tags[tag.key.lowercased()] = tag.value
+        }
         for tag in principal.session?.tags ?? [] { tags[tag.key.lowercased()] = tag.value }
         // A session keeps the name that its user or role had when it began, so look up the current ARN.
-        let arn = principal.isFederated ? principal.arn : principal.identityID.flatMap(identities.principalARN) ?? principal.arn
+        let arn =
+            principal.isFederated
+            ? principal.arn : principal.identityID.flatMap(identities.principalARN) ?? principal.arn
         self.init(
-            caller: Caller(principal, arn: arn, partition: identities.partition), policies: policies, tags: tags, arn: arn, basis: account.basis,
+            caller: Caller(principal, arn: arn, partition: identities.partition), policies: policies, tags: tags,
+            arn: arn, basis: account.basis,
             sourceAccountBasis: sourceAccountBasis, person: person)
     }
 
@@ -187,7 +199,9 @@ extension Caller {
                 case .user(let user): .identity(arn: arn, id: user.id)
                 case .federatedUser(let user):
                     .federatedUser(
-                        arn: principal.arn, userARN: user.map { "arn:\(partition):iam::\(principal.account):user\($0.path)\($0.name)" } ?? "",
+                        arn: principal.arn,
+                        userARN: user.map { "arn:\(partition):iam::\(principal.account):user\($0.path)\($0.name)" }
+                            ?? "",
                         userID: user?.id)
                 }
             }

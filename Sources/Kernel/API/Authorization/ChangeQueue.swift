@@ -36,7 +36,9 @@ package final class ChangeQueue: Sendable {
         var conflicts = AccountJournal.Conflicts()
 
         var randomBackoff: TimeAmount {
-            min(.nanoseconds(Int64.random(in: 0...roundTrip.nanoseconds * ChangeQueue.backoffRoundTripsMax)), ChangeQueue.backoffMax)
+            min(
+                .nanoseconds(Int64.random(in: 0...roundTrip.nanoseconds * ChangeQueue.backoffRoundTripsMax)),
+                ChangeQueue.backoffMax)
         }
 
         mutating func takeNext() -> EventLoopPromise<Void>? {
@@ -98,7 +100,8 @@ package final class ChangeQueue: Sendable {
         return update(call.account) { queue -> Reply<Void> in
             guard queue.isBusy else {
                 queue.isBusy = true
-                return queue.resumeAt <= .now() ? .now(()) : .later(eventLoop.scheduleTask(deadline: queue.resumeAt) {}.futureResult)
+                return queue.resumeAt <= .now()
+                    ? .now(()) : .later(eventLoop.scheduleTask(deadline: queue.resumeAt) {}.futureResult)
             }
             let turn = eventLoop.makePromise(of: Void.self)
             if let index = queue.waiting.firstIndex(where: { $0.caller == caller }) {
@@ -149,5 +152,6 @@ extension Services {
 }
 
 extension APIError {
-    fileprivate static let queuedTooLong = APIError(.serviceUnavailable, "Earlier changes of this account are taking too long. Try again.")
+    fileprivate static let queuedTooLong = APIError(
+        .serviceUnavailable, "Earlier changes of this account are taking too long. Try again.")
 }

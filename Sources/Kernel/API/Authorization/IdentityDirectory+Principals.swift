@@ -12,7 +12,9 @@ extension IdentityDirectory {
     package func id(ofPrincipal name: String) throws(APIError) -> String? {
         let fields = name.split(separator: ":", omittingEmptySubsequences: false)
         guard let owner = AccountID(fields.count > 4 ? String(fields[4]) : name) else { return nil }
-        guard let account = try current(owner) else { throw APIError(PolicyError(.unsupportedPrincipal(name), in: .resource)) }
+        guard let account = try current(owner) else {
+            throw APIError(PolicyError(.unsupportedPrincipal(name), in: .resource))
+        }
         do throws(PolicyError) { return try account.identities.principalID(name) } catch {
             throw APIError(PolicyError(error.rule, in: .resource))
         }
@@ -32,6 +34,10 @@ extension IdentityDirectory {
 
 extension APIError {
     package init(_ error: PolicyError) {
-        if case .tooLong = error.rule { self.init(.invalidParameter, error.message) } else { self.init(.malformedPolicyDocument, error.message) }
+        if case .tooLong = error.rule {
+            self.init(.invalidParameter, error.message)
+        } else {
+            self.init(.malformedPolicyDocument, error.message)
+        }
     }
 }

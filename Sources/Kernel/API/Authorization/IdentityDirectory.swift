@@ -73,16 +73,25 @@ package final class IdentityDirectory: Sendable {
         guard let changes = try store.identityChanges(of: id, after: known.basis.revision) else { return nil }
         var identities = known.identities
         for row in changes.rows {
-            if let content = row.content { try identities.load(key: row.key, content: content) } else { identities.unload(key: row.key) }
+            if let content = row.content {
+                try identities.load(key: row.key, content: content)
+            } else {
+                identities.unload(key: row.key)
+            }
         }
-        return Account(identities: identities, basis: AccessBasis(account: id, revision: changes.revision), appliedIndex: changes.appliedIndex)
+        return Account(
+            identities: identities, basis: AccessBasis(account: id, revision: changes.revision),
+            appliedIndex: changes.appliedIndex)
     }
 
     private func loaded(_ id: AccountID) throws -> Account? {
         guard let rows = try store.identities(of: id, after: 0) else { return nil }
-        var identities = AccountIdentities(account: id.description, partition: store.scope.partition, others: AccountLookup(directory: self))
+        var identities = AccountIdentities(
+            account: id.description, partition: store.scope.partition, others: AccountLookup(directory: self))
         for row in rows.changed { try identities.load(key: row.key, content: row.content) }
-        return Account(identities: identities, basis: AccessBasis(account: id, revision: rows.revision), appliedIndex: rows.appliedIndex)
+        return Account(
+            identities: identities, basis: AccessBasis(account: id, revision: rows.revision),
+            appliedIndex: rows.appliedIndex)
     }
 
     /// Like ``account(_:)``, but throws an API error, for use during a call.
@@ -105,7 +114,8 @@ package final class IdentityDirectory: Sendable {
     /// Returns the source account: the account of the access key or sign-in that opened the caller's session. Returns
     /// nil if that is the caller's own account, or if the caller has no session.
     package func sourceAccount(of principal: Principal) throws(APIError) -> Account? {
-        guard let session = principal.session, let account = session.key?.account ?? session.signIn?.account, account != principal.account,
+        guard let session = principal.session, let account = session.key?.account ?? session.signIn?.account,
+            account != principal.account,
             let id = AccountID(account)
         else { return nil }
         return try current(id)
@@ -116,7 +126,9 @@ package final class IdentityDirectory: Sendable {
         guard !account.identities.isDisabled else { return false }
         if let key = account.identities.signingKey(key.id) { return key.isActive }
         do {
-            guard let key = try store.currentAccessKey(key.id).key, key.account == account.basis.account else { return false }
+            guard let key = try store.currentAccessKey(key.id).key, key.account == account.basis.account else {
+                return false
+            }
             return key.isActive
         } catch { throw .internalFailure }
     }

@@ -38,7 +38,8 @@ final class LastUseRecorder: Sendable {
     func record(_ call: Call) {
         guard let id = call.principal.lastUseID else { return }
         let second = call.second
-        guard lastRecordedAt.value(for: id, where: { second - $0 < AccountIdentities.lastUseIntervalSeconds }) == nil else { return }
+        guard lastRecordedAt.value(for: id, where: { second - $0 < AccountIdentities.lastUseIntervalSeconds }) == nil
+        else { return }
         lastRecordedAt.insert(second, for: id)
         let use = LastUse(at: second, region: call.services.scope.region, service: call.endpoint.service.name)
         uses.withLock { $0.pending[call.account, default: [:]][id] = use }
@@ -48,7 +49,9 @@ final class LastUseRecorder: Sendable {
     func flush(at now: Timestamp) {
         let second = now.millisecondsSince1970 / 1_000
         let waiting = uses.withLock { uses in
-            guard !uses.pending.isEmpty, second - uses.writtenAt >= Self.flushIntervalSeconds else { return [:] as [AccountID: [String: LastUse]] }
+            guard !uses.pending.isEmpty, second - uses.writtenAt >= Self.flushIntervalSeconds else {
+                return [:] as [AccountID: [String: LastUse]]
+            }
             uses.writtenAt = second
             defer { uses.pending = [:] }
             return uses.pending
@@ -66,7 +69,9 @@ final class LastUseRecorder: Sendable {
         if written.count < all.count { requeue(all.dropFirst(written.count), of: account) }
         guard !rows.isEmpty else { return }
         let command = Command.changeIdentities(ChangeIdentities(basis: known.basis, rows: rows))
-        state.log.propose(Mutation(account: account, at: now, keyTerm: state.store.keyring.currentTerm, command: command)) { [self] in
+        state.log.propose(
+            Mutation(account: account, at: now, keyTerm: state.store.keyring.currentTerm, command: command)
+        ) { [self] in
             // The proposal fails if the account changed concurrently, or if there is no leader.
             if (try? $0.get()) != .done { requeue(all, of: account) }
         }

@@ -6,7 +6,9 @@ extension Policy {
     /// - Parameters:
     ///   - source: The ARN of the resource on whose behalf the service acts (`aws:SourceArn`).
     ///   - context: Supplies the request's other condition keys.
-    package func allowsService(_ service: String, _ action: String, on arn: String, for source: String, context: RequestContext = { _ in nil }) -> Bool {
+    package func allowsService(
+        _ service: String, _ action: String, on arn: String, for source: String, context: RequestContext = { _ in nil }
+    ) -> Bool {
         guard let resource = ResourceName(arn: arn) else { return false }
         let request = AccessRequest(caller: .service(service), action: Action(action), resource: resource)
         return CallerPolicies.none.decide(request, resourcePolicy: self) { key in

@@ -29,7 +29,9 @@ package struct RequestFacts<Origin: RequestOrigin> {
     /// The condition keys that the operation derives from its input.
     let input: ConditionValues
 
-    package init(call: Origin, rights: CallerRights, resource: (any ResourceAttributes)?, input: @escaping ConditionValues) {
+    package init(
+        call: Origin, rights: CallerRights, resource: (any ResourceAttributes)?, input: @escaping ConditionValues
+    ) {
         self.call = call
         self.rights = rights
         self.resource = resource
@@ -42,7 +44,8 @@ package struct RequestFacts<Origin: RequestOrigin> {
         case .principalTag(let name): rights.tags[name].map { .text($0) }
         case .resourceTag: if let resource { resource.value(key) } else { input(key) }
         case .requestTag: input(key)
-        case .other: call.principal.session?.webIdentity?.value(key) ?? rights.person?.value(key, at: call.now) ?? input(key)
+        case .other:
+            call.principal.session?.webIdentity?.value(key) ?? rights.person?.value(key, at: call.now) ?? input(key)
         }
     }
 
@@ -74,7 +77,9 @@ package struct RequestFacts<Origin: RequestOrigin> {
 
 extension ConditionKey {
     /// Whether this key refers to `sub` or `aud`, the two claims that a session keeps from its web identity token.
-    package var isKeptInSessions: Bool { if case .other(let name) = self { name.hasSuffix(":sub") || name.hasSuffix(":aud") } else { false } }
+    package var isKeptInSessions: Bool {
+        if case .other(let name) = self { name.hasSuffix(":sub") || name.hasSuffix(":aud") } else { false }
+    }
 }
 
 extension Session.WebIdentity {

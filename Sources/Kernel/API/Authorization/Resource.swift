@@ -17,7 +17,9 @@ package enum Resource: Sendable {
 
     /// Returns the capability's resource if it is exactly of the final class `kind`.
     package func `as`<Kind: CapabilityResource>(_ kind: Kind.Type) -> Kind? {
-        guard case .other(let resource) = self, ObjectIdentifier(type(of: resource)) == ObjectIdentifier(kind) else { return nil }
+        guard case .other(let resource) = self, ObjectIdentifier(type(of: resource)) == ObjectIdentifier(kind) else {
+            return nil
+        }
         return unsafeDowncast(resource, to: kind)
     }
 }
@@ -35,12 +37,15 @@ package protocol CapabilityResource: AnyObject, Sendable {
     /// - Returns: The call, with the resolved resource as its ``Call/resource``, and with anything else that
     ///   authorization depended on added to its permit.
     /// - Throws: The refusal, worded so that an unauthorized caller cannot tell whether the resource exists.
-    func authorize(_ requirement: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<Call>
+    func authorize(_ requirement: AccessRequirement, _ rights: CallerRights, _ call: Call) throws(APIError) -> Reply<
+        Call
+    >
 
     /// Returns the resource's ARN, policy, tags and condition keys.
     ///
     /// - Parameter input: See ``Operation/condition(_:of:)``.
-    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError) -> ResourceDescription
+    func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) throws(APIError)
+        -> ResourceDescription
 
     /// Whether the caller may perform this action regardless of policies, so that a policy which denies everything can
     /// still be replaced.
@@ -81,7 +86,8 @@ package struct ResourceDescription {
     let decide: ((Action) throws(APIError) -> Decision)?
 
     package init(
-        name: ResourceName?, displayName: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil, conditions: @escaping ConditionValues,
+        name: ResourceName?, displayName: String?, policy: Policy? = nil, facts: (any ResourceAttributes)? = nil,
+        conditions: @escaping ConditionValues,
         decide: ((Action) throws(APIError) -> Decision)? = nil
     ) {
         self.name = name

@@ -24,7 +24,8 @@ package struct SignedInPerson: Sendable {
     package func value(_ key: ConditionKey, at now: Timestamp) -> ContextValue? {
         switch key {
         case .known(.signIn): .flag(true)
-        case .known(.multiFactorAuthAge): secondFactorAt.map { .text(String(max(0, now.millisecondsSince1970 - $0.millisecondsSince1970) / 1_000)) }
+        case .known(.multiFactorAuthAge):
+            secondFactorAt.map { .text(String(max(0, now.millisecondsSince1970 - $0.millisecondsSince1970) / 1_000)) }
         case .other: issuer?.claim(referencedBy: key).flatMap { claims[$0] }
         default: nil
         }

@@ -7,9 +7,14 @@ package final class RequestCounters: Sendable {
     let other: RequestCounts
 
     package init(services: [Service]) {
-        let names = services.flatMap { service in service.operations.map { (service.name, $0.name) } }.sorted { $0 < $1 }
+        let names = services.flatMap { service in service.operations.map { (service.name, $0.name) } }.sorted {
+            $0 < $1
+        }
         other = RequestCounts()
-        all = names.map { ([("service", $0), ("operation", $1)], RequestCounts()) } + [([("service", "other"), ("operation", "other")], other)]
+        all =
+            names.map { ([("service", $0), ("operation", $1)], RequestCounts()) } + [
+                ([("service", "other"), ("operation", "other")], other)
+            ]
     }
 
     func counts(of operation: any Operation.Type, in service: Service) -> RequestCounts {

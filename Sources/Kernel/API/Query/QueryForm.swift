@@ -55,7 +55,9 @@ package enum QueryForm {
         return pairs
     }
 
-    static func decoded(_ encoded: Substring) -> String { Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder(rest: $0[...])) } }
+    static func decoded(_ encoded: Substring) -> String {
+        Array(encoded.utf8).withUnsafeBytes { text(PercentDecoder(rest: $0[...])) }
+    }
 
     private typealias Bytes = Slice<UnsafeRawBufferPointer>
 
@@ -83,7 +85,8 @@ package enum QueryForm {
         mutating func next() -> UInt8? {
             guard let byte = rest.popFirst() else { return nil }
             if byte == UInt8(ascii: "+") { return UInt8(ascii: " ") }
-            guard byte == HTTPCharacters.percent, rest.count >= 2, let high = PercentEncoding.value(of: rest[rest.startIndex]),
+            guard byte == HTTPCharacters.percent, rest.count >= 2,
+                let high = PercentEncoding.value(of: rest[rest.startIndex]),
                 let low = PercentEncoding.value(of: rest[rest.startIndex + 1])
             else { return byte }
             rest = rest.dropFirst(2)

@@ -1,6 +1,7 @@
 internal import JSON
 
-/// One parameter of a form. Its name is the path to a value in the operation's input: `Tags.member.1.Key` (`iam-api.md` 3.1).
+/// One parameter of a form. Its name is the path to a value in the operation's input: `Tags.member.1.Key` (`iam-api.md`
+/// 3.1).
 struct QueryParameter {
     /// The maximum number of path components; the remainder stays part of the last one. The longest path that AWS
     /// defines has six.
@@ -25,7 +26,8 @@ struct QueryParameter {
         guard let first = inner.first else { return .string(parameters.first?.value ?? "") }
         guard first.path.first == "member" else { return object(inner) }
         // Clients number list elements from 1, but only their order matters here.
-        let elements = groups(groups(inner).first { $0.step == "member" }?.rest ?? []).compactMap { group in Int(group.step).map { ($0, group.rest) }
+        let elements = groups(groups(inner).first { $0.step == "member" }?.rest ?? []).compactMap { group in
+            Int(group.step).map { ($0, group.rest) }
         }
         return .array(elements.sorted { $0.0 < $1.0 }.map { value(of: $0.1) })
     }

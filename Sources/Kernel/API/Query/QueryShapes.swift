@@ -6,9 +6,10 @@ package struct QueryInteger: Shape {
     /// Whether validation messages omit the value. IAM omits it; STS shows it.
     let isSensitive: Bool
 
-    package init(range: ClosedRange<Int>, isSensitive: Bool = true) { 
-    self.range = range
-    self.isSensitive = isSensitive }
+    package init(range: ClosedRange<Int>, isSensitive: Bool = true) {
+        self.range = range
+        self.isSensitive = isSensitive
+    }
 
     package var placeholder: Int { range.lowerBound }
 
@@ -19,9 +20,11 @@ package struct QueryInteger: Shape {
         }
         let shown = isSensitive ? Problems.Shown.hidden : .text(text)
         if number > range.upperBound {
-            problems.violation("Member must have value less than or equal to \(range.upperBound)", value: shown, at: path)
+            problems.violation(
+                "Member must have value less than or equal to \(range.upperBound)", value: shown, at: path)
         } else if number < range.lowerBound {
-            problems.violation("Member must have value greater than or equal to \(range.lowerBound)", value: shown, at: path)
+            problems.violation(
+                "Member must have value greater than or equal to \(range.lowerBound)", value: shown, at: path)
         }
         return number
     }

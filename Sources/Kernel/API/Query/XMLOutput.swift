@@ -34,7 +34,9 @@ extension Operation where Output: XMLOutput {
     /// Wraps the output in the `Response` and `Result` elements that clients require, and adds the request ID
     /// (`iam-api.md` 3.2).
     package static func encode(_ output: Output, _ call: Call) -> ByteBuffer {
-        guard case .query(_, let namespace) = call.endpoint.service.format else { preconditionFailure("only the Query protocol answers in XML") }
+        guard case .query(_, let namespace) = call.endpoint.service.format else {
+            preconditionFailure("only the Query protocol answers in XML")
+        }
         var xml = XMLWriter()
         xml.element("\(name)Response", namespace: namespace) {
             if Output.hasResultElement { $0.element("\(name)Result") { output.write(to: &$0) } }

@@ -15,14 +15,18 @@ extension XMLWriter {
     package mutating func element(_ name: String, secondsSince1970 seconds: Int64) {
         let time = CivilTime(secondsSince1970: seconds)
         let date = "\(time.date.year)-\(time.date.month.zeroPadded(to: 2))-\(time.date.day.zeroPadded(to: 2))"
-        element(name, "\(date)T\(time.hour.zeroPadded(to: 2)):\(time.minute.zeroPadded(to: 2)):\(time.second.zeroPadded(to: 2))Z")
+        element(
+            name,
+            "\(date)T\(time.hour.zeroPadded(to: 2)):\(time.minute.zeroPadded(to: 2)):\(time.second.zeroPadded(to: 2))Z")
     }
 
     /// Writes a policy document. IAM percent-encodes these (RFC 3986, section 2.1), including spaces and plus signs.
     package mutating func element(_ name: String, document: String) { element(name, document.percentEncoded) }
 
     /// Writes a list. An empty list is written too, because clients expect the element.
-    package mutating func list<Element>(_ name: String, _ elements: [Element], _ write: (Element, inout XMLWriter) -> Void) {
+    package mutating func list<Element>(
+        _ name: String, _ elements: [Element], _ write: (Element, inout XMLWriter) -> Void
+    ) {
         element(name) { xml in
             for element in elements { xml.element("member") { write(element, &$0) } }
         }

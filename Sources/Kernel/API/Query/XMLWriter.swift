@@ -22,7 +22,9 @@ package struct XMLWriter {
     /// because clients could not parse the response otherwise.
     private static func escaped(_ value: String) -> String {
         // 0xEF is the first UTF-8 byte of U+FFFE and U+FFFF.
-        let isPlain = value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x22 && $0 != 0x26 && $0 != 0x3C && $0 != 0x3E && $0 != 0xEF }
+        let isPlain = value.utf8.allSatisfy {
+            $0 >= 0x20 && $0 != 0x22 && $0 != 0x26 && $0 != 0x3C && $0 != 0x3E && $0 != 0xEF
+        }
         if isPlain { return value }
         var result = ""
         for scalar in value.unicodeScalars {

@@ -23,13 +23,19 @@ package protocol RESTOperation: Operation {
 extension RESTOperation {
     package static var uploadedMember: (any UploadedMember.Type)? { nil }
 
-    package static func members(of request: borrowing HTTPRequest, secretMembers: [String]) throws(APIError) -> [JSONMember] {
+    package static func members(of request: borrowing HTTPRequest, secretMembers: [String]) throws(APIError)
+        -> [JSONMember]
+    {
         guard request.bodyByteCount > 0 else { return [] }
-        return try request.withBody { body throws(APIError) in try ServiceProtocol.rest.members(of: body, secretMembers: secretMembers) }
+        return try request.withBody { body throws(APIError) in
+            try ServiceProtocol.rest.members(of: body, secretMembers: secretMembers)
+        }
     }
 
     package static func response(_ output: ByteBuffer) -> HTTPResponse {
-        HTTPResponse(status: route.status, contentType: ServiceProtocol.rest.contentType, body: route.status == 204 ? ByteBuffer() : output)
+        HTTPResponse(
+            status: route.status, contentType: ServiceProtocol.rest.contentType,
+            body: route.status == 204 ? ByteBuffer() : output)
     }
 
     /// Merges the path, query and body members into one object. The first of two members with the same name wins, so
@@ -53,7 +59,9 @@ package protocol UploadedMember: AnyObject, Sendable {
 extension ServiceProtocol {
     /// Parses a body that must be an object, and returns its members.
     func members(of body: RawSpan, secretMembers: [String]) throws(APIError) -> [JSONMember] {
-        guard case .object(let members) = try read(body, secretMembers: secretMembers) else { throw APIError(.serialization, nil) }
+        guard case .object(let members) = try read(body, secretMembers: secretMembers) else {
+            throw APIError(.serialization, nil)
+        }
         return members
     }
 }
@@ -81,7 +89,8 @@ package struct RESTRoute: Sendable {
         var members: [JSONMember] = []
         for (wanted, found) in zip(segments, given) {
             if wanted.hasPrefix("{") {
-                members.append(JSONMember(name: String(wanted.dropFirst().dropLast()), value: .string(QueryForm.decoded(found))))
+                members.append(
+                    JSONMember(name: String(wanted.dropFirst().dropLast()), value: .string(QueryForm.decoded(found))))
             } else if wanted != found {
                 return nil
             }
@@ -92,5 +101,7 @@ package struct RESTRoute: Sendable {
 
 extension Members {
     /// Returns the values of a query string parameter.
-    package mutating func query(_ name: String) -> [String] { optional("?" + name, StringListShape(element: StringShape())) ?? [] }
+    package mutating func query(_ name: String) -> [String] {
+        optional("?" + name, StringListShape(element: StringShape())) ?? []
+    }
 }

@@ -36,7 +36,8 @@ extension AuditFields {
         add(.accessKey, caller.accessKeyID)
     }
 
-    /// Lets a search find a person's records by any name that the provider sent. Only the first `callerName` of a record is shown.
+    /// Lets a search find a person's records by any name that the provider sent. Only the first `callerName` of a
+    /// record is shown.
     package mutating func add(otherNames names: [String]) {
         for name in names where !all(.callerName).contains(name) { add(.callerName, name) }
     }
@@ -59,10 +60,13 @@ extension AuditFields {
 
     mutating func add(_ error: APIError, in format: ServiceProtocol) {
         let wire = if case .query = format { error.code.queryForm } else { error.code.wire }
-        let outcome: AuditOutcome = wire.type.hasPrefix("AccessDenied") ? .denied : wire.status >= 500 ? .unknown : .failed
+        let outcome: AuditOutcome =
+            wire.type.hasPrefix("AccessDenied") ? .denied : wire.status >= 500 ? .unknown : .failed
         // Drop large parameters, so that callers without permissions cannot fill the trail. Drop malformed ones too,
         // since they may contain anything, such as the wrong file.
-        if self[.parameters]?.utf8.count ?? 0 > 1_024 || ["Malformed", "Validation", "InvalidParameter"].contains(where: wire.type.hasPrefix) {
+        if self[.parameters]?.utf8.count ?? 0 > 1_024
+            || ["Malformed", "Validation", "InvalidParameter"].contains(where: wire.type.hasPrefix)
+        {
             self = without(.parameters)
         }
         add(.outcome, outcome.rawValue)

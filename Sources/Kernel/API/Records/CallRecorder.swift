@@ -43,15 +43,20 @@ package final class CallRecorder: Sendable {
         fields.add(call.endpoint.auditFields)
         fields.add(self.fields(of: call.principal, in: call.services))
         fields.add(.address, call.source?.addressText)
-        request.withHeader("user-agent") { fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax)) }
-        return AuditRecordBuilder(AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
+        request.withHeader("user-agent") {
+            fields.add(.userAgent, utf8: $0.extracting(first: Self.userAgentByteCountMax))
+        }
+        return AuditRecordBuilder(
+            AuditRecord(fields, at: call.millisecond, request: AuditID(high: request.id.high, low: request.id.low)))
     }
 
     private func fields(of caller: Principal, in services: Services) -> AuditFields {
         if let known = callers.value(for: ObjectIdentifier(caller)) { return known.fields }
         var fields = AuditFields()
         fields.add(caller: caller, in: services.scope)
-        if let signIn = caller.session?.signIn, let person = try? services.identities.person(behind: signIn) { fields.add(otherNames: person.names) }
+        if let signIn = caller.session?.signIn, let person = try? services.identities.person(behind: signIn) {
+            fields.add(otherNames: person.names)
+        }
         callers.insert((caller, fields), for: ObjectIdentifier(caller))
         return fields
     }
@@ -74,7 +79,9 @@ package final class CallRecorder: Sendable {
     ///
     /// - Returns: A future that reports whether the record reached the disk. Nil if the request is only counted,
     ///   because it is unauthenticated or exceeds its ``RefusalAuditQuota``.
-    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop) -> EventLoopFuture<Bool>? {
+    func end(_ exchange: Exchange, _ refusal: Refusal?, _ services: Services, on eventLoop: any EventLoop)
+        -> EventLoopFuture<Bool>?
+    {
         guard let open = exchange.audit, open.record.fields.has(.callerType) else {
             countUnauthenticated(refusal?.type ?? "", from: exchange.source?.ipAddress)
             return nil
@@ -82,7 +89,11 @@ package final class CallRecorder: Sendable {
         open.add { fields in
             // A refused caller may be able to read the record, and must not learn from it whether the resource exists.
             fields.add(exchange.resource, in: services.scope, lookingInto: refusal == nil ? services.state.store : nil)
-            if case .refused(let error) = refusal { fields.add(error, in: exchange.format) } else { fields.add(.outcome, AuditOutcome.ok.rawValue) }
+            if case .refused(let error) = refusal {
+                fields.add(error, in: exchange.format)
+            } else {
+                fields.add(.outcome, AuditOutcome.ok.rawValue)
+            }
             exchange.endpoint?.operation.finalizeAuditRecord(&fields)
         }
         var record = open.record
@@ -100,7 +111,9 @@ package final class CallRecorder: Sendable {
     package func countUnauthenticated(_ error: String, from address: @autoclosure () -> String?) {
         unauthenticated.withLock { strangers in
             strangers.errors[error, default: 0] += 1
-            if strangers.addresses.count < UnauthenticatedRequests.addressesMax, let address = address() { strangers.addresses.insert(address) }
+            if strangers.addresses.count < UnauthenticatedRequests.addressesMax, let address = address() {
+                strangers.addresses.insert(address)
+            }
         }
     }
 
@@ -110,7 +123,9 @@ package final class CallRecorder: Sendable {
     /// Whether a caller without any permission could have made this call with the same result. False after a server
     /// error, which may hide a write.
     private static func isUnprivilegedCall(_ exchange: Exchange, _ refusal: Refusal?, _ fields: AuditFields) -> Bool {
-        guard refusal == nil else { return fields[.outcome] != AuditOutcome.unknown.rawValue && !fields.has(.versionRead) }
+        guard refusal == nil else {
+            return fields[.outcome] != AuditOutcome.unknown.rawValue && !fields.has(.versionRead)
+        }
         return exchange.endpoint?.operation.isUnprivileged(fields) ?? false
     }
 
@@ -129,7 +144,9 @@ package final class CallRecorder: Sendable {
     func didRecord(_ exchange: Exchange) { trail.receipts.add(AuditID(high: exchange.id.high, low: exchange.id.low)) }
 
     /// Returns summary records for the requests that were only counted since the previous call. Call it once a second.
-    package func takeSummaries() -> [AuditFields] { quota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 } }
+    package func takeSummaries() -> [AuditFields] {
+        quota.withLock { $0.takeSummaries() } + [takeUnauthenticatedSummary()].compactMap { $0 }
+    }
 
     /// Returns one summary of all unauthenticated requests since the previous call, or nil if there were none.
     private func takeUnauthenticatedSummary() -> AuditFields? {
@@ -137,7 +154,10 @@ package final class CallRecorder: Sendable {
         guard !seen.errors.isEmpty else { return nil }
         var fields = AuditFields(
             .read, "UnidentifiedRequests",
-            ["count": "\(seen.errors.values.reduce(0, +))", "addresses": seen.addresses.sorted().joined(separator: " ")])
+            [
+                "count": "\(seen.errors.values.reduce(0, +))",
+                "addresses": seen.addresses.sorted().joined(separator: " "),
+            ])
         for (error, count) in seen.errors.sorted(by: <) { fields.add(.detail, "\(error)=\(count)") }
         fields.add(.callerType, "Unknown")
         return fields.with(.failed)
@@ -146,5 +166,6 @@ package final class CallRecorder: Sendable {
 
 extension APIError {
     static let auditUnavailable = APIError(
-        .serviceUnavailable, "This node cannot write its audit trail, and answers no calls until it can. Try another node.")
+        .serviceUnavailable,
+        "This node cannot write its audit trail, and answers no calls until it can. Try another node.")
 }

@@ -25,14 +25,18 @@ package struct RecordedParameters: Sendable {
     ///   - policies: The names whose values are policy documents.
     ///   - maps: The names whose values are maps with caller-chosen keys. These maps are recorded unfiltered.
     package init(_ names: String, policies: [String] = [], maps: [String] = []) {
-        let pairs = names.split(whereSeparator: \.isWhitespace).map { (String($0), MemberPath.lowerCamelCase(String($0))) }
+        let pairs = names.split(whereSeparator: \.isWhitespace).map {
+            (String($0), MemberPath.lowerCamelCase(String($0)))
+        }
         spellings = Dictionary(pairs) { first, _ in first }
         self.policies = Set(policies)
         self.maps = Set(maps)
     }
 
     init(joining all: [RecordedParameters]) {
-        self.init(all.flatMap(\.spellings.keys).joined(separator: " "), policies: all.flatMap(\.policies), maps: all.flatMap(\.maps))
+        self.init(
+            all.flatMap(\.spellings.keys).joined(separator: " "), policies: all.flatMap(\.policies),
+            maps: all.flatMap(\.maps))
     }
 
     func add(_ members: [JSONMember], to fields: inout AuditFields) {
@@ -63,7 +67,9 @@ package struct RecordedParameters: Sendable {
                     continue
                 }
                 var value = member.value
-                if case .string(let text) = value, text.utf8.count > Self.verbatimPolicyByteCountMax, policies.contains(member.name) {
+                if case .string(let text) = value, text.utf8.count > Self.verbatimPolicyByteCountMax,
+                    policies.contains(member.name)
+                {
                     value = .string(withoutPadding(text))
                 }
                 if fits(value) { write(value, isTag: name == "tags", to: &json) } else { json.string("TOO_LONG") }
@@ -88,7 +94,9 @@ package struct RecordedParameters: Sendable {
     }
 
     private func write(map pairs: [JSONMember], to json: inout JSONWriter) {
-        guard pairs.reduce(0, { $0 + byteCount(.string($1.name)) + byteCount($1.value) }) <= Self.byteCountMax else { return json.string("TOO_LONG") }
+        guard pairs.reduce(0, { $0 + byteCount(.string($1.name)) + byteCount($1.value) }) <= Self.byteCountMax else {
+            return json.string("TOO_LONG")
+        }
         json.object { json in
             for pair in pairs {
                 json.name(pair.name)
@@ -110,7 +118,8 @@ package struct RecordedParameters: Sendable {
         case .number(let number): number.text.utf8.count + 1
         case .string(let text): text.utf8.reduce(3) { $0 + ($1 < 0x20 ? 6 : $1 == 0x22 || $1 == 0x5C ? 2 : 1) }
         case .array(let values): values.reduce(3) { $0 + byteCount($1) }
-        case .object(let members): members.reduce(3) { spellings[$1.name] == nil ? $0 : $0 + $1.name.utf8.count + 3 + byteCount($1.value) }
+        case .object(let members):
+            members.reduce(3) { spellings[$1.name] == nil ? $0 : $0 + $1.name.utf8.count + 3 + byteCount($1.value) }
         }
     }
 }

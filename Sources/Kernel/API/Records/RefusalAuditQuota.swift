@@ -42,9 +42,13 @@ struct RefusalAuditQuota {
         // for any number of subjects.
         let account = fields[.account] ?? ""
         let byteCount = Double(fields.bytes.count)
-        let caller = fields[.role] ?? fields[.provider] ?? (fields[.callerType] == "FederatedUser" ? nil : fields[.caller]) ?? "federated users"
+        let caller =
+            fields[.role] ?? fields[.provider] ?? (fields[.callerType] == "FederatedUser" ? nil : fields[.caller])
+            ?? "federated users"
         let callerKey = "\(account) \(caller)"
-        if used[account, default: 0] + byteCount <= burstByteCount, used[callerKey, default: 0] + 2 * byteCount <= burstByteCount {
+        if used[account, default: 0] + byteCount <= burstByteCount,
+            used[callerKey, default: 0] + 2 * byteCount <= burstByteCount
+        {
             used[account, default: 0] += byteCount
             used[callerKey, default: 0] += 2 * byteCount
             return true
@@ -53,9 +57,13 @@ struct RefusalAuditQuota {
         let call = "\(fields[.action] ?? "") \(fields[.errorCode] ?? "ok")"
         counted.total += 1
         if counted.callers.count < Counts.namesMax { counted.callers.insert(caller) }
-        if counted.addresses.count < Counts.namesMax, let address = fields[.address] { counted.addresses.insert(address) }
-        counted.otherAccounts.formUnion(fields.all(.account).dropFirst().prefix(Counts.namesMax - counted.otherAccounts.count))
-        counted.calls[counted.calls.count < Counts.namesMax || counted.calls[call] != nil ? call : "others", default: 0] += 1
+        if counted.addresses.count < Counts.namesMax, let address = fields[.address] {
+            counted.addresses.insert(address)
+        }
+        counted.otherAccounts.formUnion(
+            fields.all(.account).dropFirst().prefix(Counts.namesMax - counted.otherAccounts.count))
+        counted.calls[
+            counted.calls.count < Counts.namesMax || counted.calls[call] != nil ? call : "others", default: 0] += 1
         counts[account] = counted
         countedTotal += 1
         return false
@@ -70,7 +78,8 @@ struct RefusalAuditQuota {
             let callers = counted.callers.sorted()
             let addresses = counted.addresses.sorted().joined(separator: " ")
             var fields = AuditFields(
-                .read, "RefusedRequests", ["count": "\(counted.total)", "callers": callers.joined(separator: " "), "addresses": addresses])
+                .read, "RefusedRequests",
+                ["count": "\(counted.total)", "callers": callers.joined(separator: " "), "addresses": addresses])
             for (call, count) in counted.calls.sorted(by: <) { fields.add(.detail, "calls=\(call): \(count)") }
             for viewer in [account] + counted.otherAccounts.sorted() { fields.add(.account, viewer) }
             fields.add(.callerType, "Unknown")

@@ -47,12 +47,15 @@ extension APIError {
         self =
             switch failure {
             // 503: SDKs retry, and by then there may be space. Reads continue to work.
-            case .diskFull: APIError(.serviceUnavailable, "The storage is full. Writes are accepted again when there is space.")
+            case .diskFull:
+                APIError(.serviceUnavailable, "The storage is full. Writes are accepted again when there is space.")
             case .overloaded: .throttled
             case .stopping: APIError(.serviceUnavailable, "The server is shutting down.")
-            case .needsUpgrade: APIError(.invalidRequest, "This needs a newer release on every node, and an upgrade that is not held.")
+            case .needsUpgrade:
+                APIError(.invalidRequest, "This needs a newer release on every node, and an upgrade that is not held.")
             case .unavailable: APIError(.serviceUnavailable, "The cluster has no leader at the moment. Try again.")
-            case .clocksDiffer: APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
+            case .clocksDiffer:
+                APIError(.serviceUnavailable, "The server's clock differs from the cluster's. Try again.")
             case .stateUntrusted: .stateDamaged
             // 500: SDKs retry with the same ClientRequestToken, which resolves whether the write was applied.
             case .outcomeUnknown: .internalFailure

@@ -51,10 +51,11 @@ package struct ServiceErrorCode: Equatable, Sendable {
     let name: String
     let status: UInt16
 
-    package init(service: String, name: String, status: UInt16 = 400) { 
-    self.service = service
-    self.name = name
-    self.status = status }
+    package init(service: String, name: String, status: UInt16 = 400) {
+        self.service = service
+        self.name = name
+        self.status = status
+    }
 }
 
 /// An error's HTTP status and type name, as sent to the client.

@@ -37,7 +37,8 @@ package final class APIResponder: Responder {
     ///   - logger: Gets one line per request, at debug level.
     ///   - verifier: Creates the signature verifier for a service, given its signing name.
     package init(
-        services: Services, counters: RequestCounters? = nil, knownHosts: @escaping @Sendable () -> [String] = { [] }, logger: Logger,
+        services: Services, counters: RequestCounters? = nil, knownHosts: @escaping @Sendable () -> [String] = { [] },
+        logger: Logger,
         verifier: (String) -> RequestVerifier
     ) {
         let counters = counters ?? RequestCounters(services: services.offered)
@@ -86,7 +87,9 @@ package final class APIResponder: Responder {
         let now = services.now().millisecondsSince1970
         for hash in droppedUploads.hashes(ofByteCount: bodyByteCount) {
             layout.bodyHash = hash.bytes
-            guard let caller = head.withBytes({ try? endpoint.verifier.verify(layout, in: $0, now: now) }) else { continue }
+            guard let caller = head.withBytes({ try? endpoint.verifier.verify(layout, in: $0, now: now) }) else {
+                continue
+            }
             return services.admission.turnWithoutWaiting(.upload, for: CallerShare(of: caller))
         }
         return nil
@@ -104,11 +107,14 @@ package final class APIResponder: Responder {
 
     /// Verifies the request's signature. From here on the request is trusted to come from its principal, unless the
     /// operation is unsigned.
-    private func authenticate(_ request: borrowing HTTPRequest, for endpoint: Endpoint, on eventLoop: any EventLoop) throws(Refusal) -> Call {
+    private func authenticate(_ request: borrowing HTTPRequest, for endpoint: Endpoint, on eventLoop: any EventLoop)
+        throws(Refusal) -> Call
+    {
         let now = services.now()
         if endpoint.operation.isUnsigned {
             guard request.bodyByteCount <= Self.unsignedByteCountMax else {
-                throw .refused(APIError(.serialization, "The request is longer than \(Self.unsignedByteCountMax) bytes."))
+                throw .refused(
+                    APIError(.serialization, "The request is longer than \(Self.unsignedByteCountMax) bytes."))
             }
             return Call(request, from: .anonymous, to: endpoint, at: now, on: eventLoop, services)
         }
@@ -124,18 +130,25 @@ package final class APIResponder: Responder {
 
     /// Parses the body, then authorizes and runs the call.
     private func perform(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> Answer {
-        perform(&call, exchange) { service throws(APIError) in try service.format.read(body, secretMembers: service.secretMembers) }
+        perform(&call, exchange) { service throws(APIError) in
+            try service.format.read(body, secretMembers: service.secretMembers)
+        }
     }
 
     /// Parses, authorizes and runs an upload. The ``UploadedMember`` stays undecoded until the operation runs, which is
     /// only after authorization.
-    private func perform(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange) -> Answer {
+    private func perform(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange)
+        -> Answer
+    {
         do throws(APIError) {
             guard let rest = call.endpoint.rest, let kind = rest.uploadedMember else { throw APIError.bodyTooLarge }
             guard !upload.isDropped else {
                 // The retry gets priority only if the caller may upload to at least one function.
                 let rights = try services.authorizer.rights(of: call)
-                if let hash = request.layout.bodyHash, call.principal.isRoot || !rights.policies.allowedResourcePrefixes(of: call.endpoint.policyAction).isEmpty {
+                if let hash = request.layout.bodyHash,
+                    call.principal.isRoot
+                        || !rights.policies.allowedResourcePrefixes(of: call.endpoint.policyAction).isEmpty
+                {
                     droppedUploads.add(Digest(bytes32: hash.span.bytes), byteCount: upload.byteCount)
                 }
                 throw APIError.noMemoryForUpload
@@ -143,14 +156,18 @@ package final class APIResponder: Responder {
             let (member, others) = try kind.split(upload)
             call.uploadedMember = member
             return perform(&call, exchange) { service throws(APIError) in
-                rest.input(of: request, body: try ServiceProtocol.rest.members(of: others.bytes, secretMembers: service.secretMembers))
+                rest.input(
+                    of: request,
+                    body: try ServiceProtocol.rest.members(of: others.bytes, secretMembers: service.secretMembers))
             }
         } catch {
             return finish(.failure(error), exchange, on: call.eventLoop)
         }
     }
 
-    private func perform(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue) -> Answer {
+    private func perform(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue)
+        -> Answer
+    {
         do throws(APIError) {
             let task = try call.endpoint.operation.prepare(try input(call.endpoint.service), call)
             call.resource = task.resource
@@ -160,7 +177,11 @@ package final class APIResponder: Responder {
             // a future of its own.
             call.state.isCurrent = true
             return .resumeAfter(services.state.barrier(on: call.eventLoop)) { [self, call] failure in
-                if let failure { finish(.failure(failure), exchange, on: call.eventLoop) } else { perform(task, call, exchange) }
+                if let failure {
+                    finish(.failure(failure), exchange, on: call.eventLoop)
+                } else {
+                    perform(task, call, exchange)
+                }
             }
         } catch {
             return finish(.failure(error), exchange, on: call.eventLoop)
@@ -183,7 +204,9 @@ package final class APIResponder: Responder {
     }
 
     /// Completes a request; every path ends here. The audit record reaches the disk before the response is sent.
-    private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop) -> Answer {
+    private func finish(_ result: Result<ByteBuffer, any Error>, _ exchange: Exchange, on eventLoop: any EventLoop)
+        -> Answer
+    {
         let result = store.isTrusted ? result : withheld(result)
         if case .success(let body) = result, exchange.endpoint?.operation.isEmptyPoll(body) == true {
             // An empty poll may still have changed the state, by ending work that cannot be run.
@@ -195,7 +218,9 @@ package final class APIResponder: Responder {
             exchange.audit = recorder.beginLate(exchange, services)
         }
         let refusal: Refusal? = if case .failure(let error) = result { Refusal(error) } else { nil }
-        guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else { return .now(response(result, exchange)) }
+        guard let written = recorder.end(exchange, refusal, services, on: eventLoop) else {
+            return .now(response(result, exchange))
+        }
         let hasPendingRecord = refusal == nil && exchange.audit?.isPendingInState == true
         // Release the record's memory for the next call while this one waits for the disk.
         exchange.audit = nil
@@ -219,7 +244,9 @@ package final class APIResponder: Responder {
         var error: String?
         switch result {
         case .success(let body):
-            response = exchange.endpoint?.rest?.response(body) ?? HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
+            response =
+                exchange.endpoint?.rest?.response(body)
+                ?? HTTPResponse(status: 200, contentType: exchange.format.contentType, body: body)
         case .failure(let failure):
             let refusal = Refusal(failure)
             response = ErrorBody.response(to: refusal, in: exchange.format, id: exchange.id)
@@ -227,8 +254,11 @@ package final class APIResponder: Responder {
             // Failed unsigned calls count toward the connection's throttle delay.
             if exchange.caller == .anonymous, response.status < 500 { response.isUnauthenticated = true }
             if case .refused(let error) = refusal, let cause = error.hiddenCause { logHiddenCause(cause, of: exchange) }
-            if case .refused(let error) = refusal, error.code == .throttling, let caller = exchange.caller, let endpoint = exchange.endpoint {
-                services.admission.throttledCallers.record(caller, action: endpoint.action, partition: services.scope.partition)
+            if case .refused(let error) = refusal, error.code == .throttling, let caller = exchange.caller,
+                let endpoint = exchange.endpoint
+            {
+                services.admission.throttledCallers.record(
+                    caller, action: endpoint.action, partition: services.scope.partition)
             }
         }
         if let staleRead = exchange.staleRead { response.headers.append(staleRead.header) }
@@ -240,7 +270,8 @@ package final class APIResponder: Responder {
     private func logHiddenCause(_ cause: String, of exchange: Exchange) {
         guard let suppressed = hiddenCauseLogLimiter.withLock({ $0.admit("") }) else { return }
         var metadata: Logger.Metadata = [
-            "operation": "\(exchange.endpoint?.operation.name ?? "-")", "cause": "\(cause)", "from": "\(exchange.source?.ipAddress ?? "")",
+            "operation": "\(exchange.endpoint?.operation.name ?? "-")", "cause": "\(cause)",
+            "from": "\(exchange.source?.ipAddress ?? "")",
         ]
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
         logger.warning("a call was refused; the cause is withheld from the caller", metadata: metadata)
@@ -251,10 +282,12 @@ package final class APIResponder: Responder {
     private func record(_ exchange: Exchange, status: UInt16, error: String?) {
         let elapsed = (NIODeadline.now() - exchange.started).nanoseconds
         let isPoll = exchange.isEmptyPoll || exchange.endpoint?.cost == .watch
-        (exchange.endpoint?.counts ?? counters.other).count(status: status, error: error, nanoseconds: isPoll ? nil : UInt64(elapsed))
+        (exchange.endpoint?.counts ?? counters.other).count(
+            status: status, error: error, nanoseconds: isPoll ? nil : UInt64(elapsed))
         guard logger.logLevel <= .debug else { return }
         var metadata: Logger.Metadata = [
-            "request.id": "\(exchange.id)", "operation": "\(exchange.endpoint?.operation.name ?? "-")", "status": "\(status)",
+            "request.id": "\(exchange.id)", "operation": "\(exchange.endpoint?.operation.name ?? "-")",
+            "status": "\(status)",
             "duration.us": "\(elapsed / 1000)",
         ]
         if let endpoint = exchange.endpoint { metadata["service"] = "\(endpoint.service.name)" }

@@ -40,7 +40,8 @@ package final class AccessKeyDirectory: Sendable {
     package init(_ services: Services, logger: Logger) {
         self.services = services
         self.logger = logger
-        decoy = decoyKeys.wrapCredential(SecretBytes.random(count: 40), accessKeyID: Self.decoyID, account: Self.decoyAccount)
+        decoy = decoyKeys.wrapCredential(
+            SecretBytes.random(count: 40), accessKeyID: Self.decoyID, account: Self.decoyAccount)
     }
 
     /// Returns the key with this ID, active or not; `nil` if it does not exist or cannot be read now.
@@ -50,7 +51,9 @@ package final class AccessKeyDirectory: Sendable {
         if id.hasPrefix(AccessKey.temporaryPrefix) { return sessionToken.flatMap { findTemporary(id, token: $0) } }
         let index = services.state.applier.accountIndex
         func isCurrent(_ entry: Entry) -> Bool { entry.accountIndex == index }
-        if let entry = keyCache.value(for: id, where: isCurrent) ?? missCache.value(for: id, where: isCurrent) { return entry.key }
+        if let entry = keyCache.value(for: id, where: isCurrent) ?? missCache.value(for: id, where: isCurrent) {
+            return entry.key
+        }
         do {
             let (key, appliedIndex) = try read(id)
             // An applied change may not be committed yet. The key was then read from the older state, so do not cache
@@ -76,18 +79,26 @@ package final class AccessKeyDirectory: Sendable {
     private func read(_ id: String) throws -> (key: AccessKey?, appliedIndex: UInt64) {
         let (stored, appliedIndex) = try store.currentAccessKey(id)
         if let stored {
-            let principal = Principal(rootOf: stored.account.description, accessKeyID: id, partition: store.scope.partition)
+            let principal = Principal(
+                rootOf: stored.account.description, accessKeyID: id, partition: store.scope.partition)
             let account = try services.identities.account(stored.account)
             let isActive = stored.isActive && account?.identities.isDisabled != true
-            return (try unwrap(stored.wrappedSecret, of: principal, isActive: isActive), min(appliedIndex, account?.appliedIndex ?? appliedIndex))
+            return (
+                try unwrap(stored.wrappedSecret, of: principal, isActive: isActive),
+                min(appliedIndex, account?.appliedIndex ?? appliedIndex)
+            )
         }
-        if let account = AccessKeyID.account(of: id).flatMap({ AccountID($0) }), let known = try services.identities.account(account),
+        if let account = AccessKeyID.account(of: id).flatMap({ AccountID($0) }),
+            let known = try services.identities.account(account),
             let key = known.identities.signingKey(id)
         {
             let user = Principal.User(id: key.user.id, name: key.user.name, path: key.user.path)
-            let principal = Principal(.user(user), in: account.description, accessKeyID: id, partition: store.scope.partition)
+            let principal = Principal(
+                .user(user), in: account.description, accessKeyID: id, partition: store.scope.partition)
             let isActive = key.isActive && !known.identities.isDisabled
-            return (try unwrap(key.wrappedSecret, of: principal, isActive: isActive), min(appliedIndex, known.appliedIndex))
+            return (
+                try unwrap(key.wrappedSecret, of: principal, isActive: isActive), min(appliedIndex, known.appliedIndex)
+            )
         }
         let decoy = decoy
         _ = try decoyKeys.unwrapCredential(decoy.span.bytes, accessKeyID: Self.decoyID, account: Self.decoyAccount)
@@ -95,7 +106,8 @@ package final class AccessKeyDirectory: Sendable {
     }
 
     private func unwrap(_ wrapped: [UInt8], of principal: Principal, isActive: Bool) throws(KeyringError) -> AccessKey {
-        let secret = try store.keyring.unwrapCredential(wrapped.span.bytes, accessKeyID: principal.accessKeyID, account: principal.account)
+        let secret = try store.keyring.unwrapCredential(
+            wrapped.span.bytes, accessKeyID: principal.accessKeyID, account: principal.account)
         // Wrapping is salted, so the hash changes whenever a secret is stored, even the same one again. A generation
         // therefore never repeats.
         let state = wrapped + [isActive ? 1 : 0] + principal.arn.utf8

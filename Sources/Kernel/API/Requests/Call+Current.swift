@@ -16,7 +16,9 @@ extension Call {
             let lender = try directory.sourceAccount(of: principal)
             if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }
             // The account change is applied but not yet visible, so wait for the state's next commit.
-            return try withAPIErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in call }
+            return try withAPIErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in
+                call
+            }
         }
     }
 
@@ -27,7 +29,9 @@ extension Call {
     ) throws(APIError) -> Reply<Output> {
         try current().flatMap { call throws(APIError) in
             try Reply<Output>.result { () throws(APIError) in try body(call) }.flatMap { result throws(APIError) in
-                if case .failure(.accessChanged) = result, attemptsLeft > 1 { return try call.retryingOnAccessChange(attemptsLeft: attemptsLeft - 1, body) }
+                if case .failure(.accessChanged) = result, attemptsLeft > 1 {
+                    return try call.retryingOnAccessChange(attemptsLeft: attemptsLeft - 1, body)
+                }
                 return .now(try result.get())
             }
         }

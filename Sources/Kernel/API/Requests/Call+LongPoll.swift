@@ -25,12 +25,16 @@ package struct LongPoll: Sendable {
         _ call: Call, byteCount: Int, interrupt: @escaping @Sendable () -> Void, evict: @escaping @Sendable () -> Void
     ) throws(APIError) {
         guard call.principal.session == nil || call.sessionToken != nil else {
-            throw APIError(.invalidParameter, "This call cannot be presigned. Send the session token in the header X-Amz-Security-Token.")
+            throw APIError(
+                .invalidParameter,
+                "This call cannot be presigned. Send the session token in the header X-Amz-Security-Token.")
         }
         client = call.client
         admission = call.services.admission
         share = CallerShare(of: call.principal)
-        guard let number = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in evict() }) else { throw .tooManyWatchers }
+        guard let number = admission.enqueue(.watch, for: share, byteCount: byteCount, { _ in evict() }) else {
+            throw .tooManyWatchers
+        }
         self.number = number
         guard client.beginLongPoll(interrupt) else {
             admission.cancel(number, .watch, of: share)
@@ -50,7 +54,9 @@ package struct LongPoll: Sendable {
     package func revalidateSession(_ call: Call) throws(APIError) -> Reply<Void> {
         guard let session = call.principal.session else { return .now(()) }
         let tokens = try call.store.runQuery { _ in try call.services.sessionKeys.tokens() }
-        guard call.second < session.expiresAt, let token = call.sessionToken, tokens.open(token, of: call.principal.accessKeyID) != nil else {
+        guard call.second < session.expiresAt, let token = call.sessionToken,
+            tokens.open(token, of: call.principal.accessKeyID) != nil
+        else {
             throw .unrecognizedClient
         }
         guard let claim = session.runnerClaim else { return .now(()) }
@@ -61,7 +67,9 @@ package struct LongPoll: Sendable {
 
 extension APIError {
     package static let tooManyWatchers = APIError(
-        .throttling, "This node has too many watchers, or this connection has one already. Try another node, or have watchers-max raised.")
+        .throttling,
+        "This node has too many watchers, or this connection has one already. Try another node, or have watchers-max raised."
+    )
 }
 
 extension Call {

@@ -4,7 +4,9 @@ package import State
 /// Read helpers for the operations of all services.
 extension Call {
     /// Runs a query that sees everything acknowledged before this call, and the call's own writes.
-    package func read<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError) -> Reply<Value> {
+    package func read<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value) throws(APIError)
+        -> Reply<Value>
+    {
         do { return try state.read(nil, query) } catch { throw APIError(error) }
     }
 

@@ -8,7 +8,8 @@ extension Call {
     /// - Parameter endsWithClient: Whether to stop waiting when the client disconnects.
     /// - Returns: The query's value, or nil if the deadline passes or the client disconnects.
     package func wait<Value: Sendable>(
-        until deadline: NIODeadline, endsWithClient: Bool = true, for query: @escaping @Sendable (StateStore) throws -> Value?
+        until deadline: NIODeadline, endsWithClient: Bool = true,
+        for query: @escaping @Sendable (StateStore) throws -> Value?
     ) throws(APIError) -> Reply<Value?> {
         let eventLoop = eventLoop
         let state = services.state
@@ -36,7 +37,10 @@ private final class Waiter<Value: Sendable>: @unchecked Sendable {
     private var clientWatch: ClientPresence.Watch?
     private var commitWatch: Applier.Watch?
 
-    init(for query: @escaping @Sendable (StateStore) throws -> Value?, of state: ReplicatedState, _ promise: EventLoopPromise<Value?>) {
+    init(
+        for query: @escaping @Sendable (StateStore) throws -> Value?, of state: ReplicatedState,
+        _ promise: EventLoopPromise<Value?>
+    ) {
         self.query = query
         self.state = state
         self.promise = promise

@@ -11,7 +11,8 @@ package struct Call: Sendable {
 
     /// - Parameter request: Signed by `principal`, unless that principal is anonymous.
     init(
-        _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp, on eventLoop: any EventLoop,
+        _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp,
+        on eventLoop: any EventLoop,
         _ services: Services
     ) {
         storage = CallStorage(request, from: principal, to: endpoint, at: now, on: eventLoop, services)
@@ -92,10 +93,13 @@ private final class CallStorage: @unchecked Sendable {
     @exclusivity(unchecked) var uploadedMember: (any UploadedMember)?
 
     init(
-        _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp, on eventLoop: any EventLoop,
+        _ request: borrowing HTTPRequest, from principal: Principal, to endpoint: Endpoint, at now: Timestamp,
+        on eventLoop: any EventLoop,
         _ services: Services
     ) {
-        guard let account = AccountID(principal.account) else { preconditionFailure("access keys belong to accounts of twelve digits") }
+        guard let account = AccountID(principal.account) else {
+            preconditionFailure("access keys belong to accounts of twelve digits")
+        }
         self.principal = principal
         self.endpoint = endpoint
         self.services = services

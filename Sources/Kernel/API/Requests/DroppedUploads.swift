@@ -19,7 +19,9 @@ final class DroppedUploads: Sendable {
         }
     }
 
-    func hashes(ofByteCount byteCount: Int) -> [Digest] { bodies.withLock { $0.filter { $0.byteCount == byteCount }.map(\.hash) } }
+    func hashes(ofByteCount byteCount: Int) -> [Digest] {
+        bodies.withLock { $0.filter { $0.byteCount == byteCount }.map(\.hash) }
+    }
 }
 
 extension APIError {

@@ -16,9 +16,11 @@ enum ErrorBody {
             var answer =
                 switch format {
                 // Use AWS's error name, message and status (sigv4.md section 4, rows 7 to 19).
-                case .json: json(ErrorWireForm(status: UInt16(clamping: failure.status), type: failure.type), failure.message)
+                case .json:
+                    json(ErrorWireForm(status: UInt16(clamping: failure.status), type: failure.type), failure.message)
                 case .rest: rest(ErrorWireForm(status: 403, type: failure.type), failure.message)
-                case .query(_, let namespace): xml(failure.queryForm, failure.queryMessage, namespace: namespace, id: id)
+                case .query(_, let namespace):
+                    xml(failure.queryForm, failure.queryMessage, namespace: namespace, id: id)
                 }
             answer.isUnauthenticated = true
             return answer
@@ -45,14 +47,18 @@ enum ErrorBody {
         case .otherProtocol: return constant(404, type: xmlType, "<UnknownOperationException/>\n")
         case .plainJSON:
             return constant(
-                404, type: "application/json", #"{"Output":{"__type":"com.amazon.coral.service#UnknownOperationException"},"Version":"1.0"}"#)
+                404, type: "application/json",
+                #"{"Output":{"__type":"com.amazon.coral.service#UnknownOperationException"},"Version":"1.0"}"#)
         case .notJSONObject: return json(APIError.Code.serialization.wire, nil)
         case .unknownTarget: return json(APIError.Code.unknownOperation.wire, nil)
         case .unknownAction(let action, let version):
             guard let action else {
-                return xml(ErrorWireForm(status: 400, type: "MissingAction"), "The request has no parameter 'Action'.", namespace: "", id: id)
+                return xml(
+                    ErrorWireForm(status: 400, type: "MissingAction"), "The request has no parameter 'Action'.",
+                    namespace: "", id: id)
             }
-            let message = "Could not find operation \(action.prefix(64)) for version \(version.map { $0.prefix(64) } ?? "NO_VERSION_SPECIFIED")"
+            let message =
+                "Could not find operation \(action.prefix(64)) for version \(version.map { $0.prefix(64) } ?? "NO_VERSION_SPECIFIED")"
             return xml(APIError.Code.unknownOperation.queryForm, message, namespace: "", id: id)
         case .unsupported(let missing): return response(to: missing, id: id)
         }
@@ -123,7 +129,9 @@ enum ErrorBody {
     }
 
     /// The response when a responder fails to produce one. The responder is responsible for logging the cause.
-    static var internalFailure: HTTPResponse { json(APIError.internalFailure.code.wire, APIError.internalFailure.message) }
+    static var internalFailure: HTTPResponse {
+        json(APIError.internalFailure.code.wire, APIError.internalFailure.message)
+    }
 
     private static func closing(_ response: HTTPResponse) -> HTTPResponse {
         var response = response
@@ -167,12 +175,14 @@ enum ErrorBody {
             body.writeString(text)
         }
         return HTTPResponse(
-            status: form.status, contentType: "application/cbor", headers: [HTTPHeader("smithy-protocol", "rpc-v2-cbor")], body: body,
+            status: form.status, contentType: "application/cbor",
+            headers: [HTTPHeader("smithy-protocol", "rpc-v2-cbor")], body: body,
             holdsSecrets: false)
     }
 
     /// Encodes an error for AWS's Query protocol (`iam-api.md` 3.3).
-    private static func xml(_ form: ErrorWireForm, _ message: String, namespace: String, id: RequestID) -> HTTPResponse {
+    private static func xml(_ form: ErrorWireForm, _ message: String, namespace: String, id: RequestID) -> HTTPResponse
+    {
         var xml = XMLWriter()
         xml.element("ErrorResponse", namespace: namespace.isEmpty ? nil : namespace) {
             $0.element("Error") {
@@ -218,7 +228,8 @@ extension APIError.Code {
         case .unknownOperation: ErrorWireForm(status: 400, type: "InvalidAction")
         case .validation: ErrorWireForm(status: 400, type: "ValidationError")
         // These errors have the same name in every protocol.
-        case .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument, .resourceNotFound, .tooLarge,
+        case .invalidNextToken, .invalidParameter, .invalidRequest, .limitExceeded, .malformedPolicyDocument,
+            .resourceNotFound, .tooLarge,
             .identity, .service:
             wire
         }

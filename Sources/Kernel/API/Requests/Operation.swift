@@ -122,7 +122,10 @@ extension Operation {
         if let error = members.problems.error { throw error }
         let resource = try resource(of: input, call)
         call.state.audit?.add { call.services.recordedParameters.add(members.taken ?? [], to: &$0) }
-        return PreparedCall(resource: resource, condition: { condition($0, of: input) }, additionalPermissions: additionalPermissions(input, call)) {
+        return PreparedCall(
+            resource: resource, condition: { condition($0, of: input) },
+            additionalPermissions: additionalPermissions(input, call)
+        ) {
             call throws(APIError) in
             guard call.needsTurn else { return try answer(input, call) }
             return try call.inTurn { () throws(APIError) in try answer(input, call) }

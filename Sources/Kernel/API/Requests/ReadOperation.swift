@@ -24,13 +24,18 @@ extension ReadOperation {
     package static func run(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
         let authorizer = call.services.authorizer
         let key = key(of: input, call)
-        let answer = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
+        let answer = try authorizer.readWithoutWaiting(key, call, discarding: JSONWriter.wipe) {
+            call, rights throws(APIError) in
             try read(input, call, rights)
         }
         if let answer { return .now(answer) }
-        return try authorizer.read(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in try read(input, call, rights) }
+        return try authorizer.read(key, call, discarding: JSONWriter.wipe) { call, rights throws(APIError) in
+            try read(input, call, rights)
+        }
     }
 
     package static func encode(_ output: ByteBuffer, _ call: Call) -> ByteBuffer { output }
-    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> { try run(input, call) }
+    package static func answer(_ input: Input, _ call: Call) throws(APIError) -> Reply<ByteBuffer> {
+        try run(input, call)
+    }
 }

@@ -57,7 +57,9 @@ struct Router: Sendable {
             verifiers[service.name] = verifier
             for operation in service.operations {
                 let endpoint = Endpoint(service, operation, verifier, counters.counts(of: operation, in: service))
-                if let prefix = service.alternateTargetPrefix { add(endpoint, target: Array((prefix + operation.name).utf8)) }
+                if let prefix = service.alternateTargetPrefix {
+                    add(endpoint, target: Array((prefix + operation.name).utf8))
+                }
                 switch service.format {
                 case .json(let prefix): add(endpoint, target: Array((prefix + operation.name).utf8))
                 case .query(let version, _): byAction[Self.key(operation.name, version)] = endpoint
@@ -78,20 +80,25 @@ struct Router: Sendable {
     func endpoint(target: RawSpan) -> Endpoint? {
         guard target.byteCount < byTargetByteCount.count else { return nil }
         return target.withUnsafeBytes { bytes in
-            byTargetByteCount[bytes.count].first { entry in entry.target.withUnsafeBytes { bytes.isEqual(to: $0) } }?.endpoint
+            byTargetByteCount[bytes.count].first { entry in entry.target.withUnsafeBytes { bytes.isEqual(to: $0) } }?
+                .endpoint
         }
     }
 
     /// Whether the path starts with the route prefix of an operation that has an ``UploadedMember``.
     func takesUpload(at path: RawSpan) -> Bool {
         path.withUnsafeBytes { path in
-            byPath.lazy.compactMap(\.rest).contains { $0.uploadedMember != nil && path.starts(with: $0.route.literalPrefix.utf8) }
+            byPath.lazy.compactMap(\.rest).contains {
+                $0.uploadedMember != nil && path.starts(with: $0.route.literalPrefix.utf8)
+            }
         }
     }
 
     func route(_ request: borrowing HTTPRequest) throws(Refusal) -> Endpoint {
         do throws(Refusal) { return try endpoint(of: request) } catch {
-            guard case .unroutable(let routingFailure) = error, let missing = UnsupportedCall(request, routingFailure, among: offered) else { throw error }
+            guard case .unroutable(let routingFailure) = error,
+                let missing = UnsupportedCall(request, routingFailure, among: offered)
+            else { throw error }
             throw .unroutable(.unsupported(missing))
         }
     }
@@ -103,12 +110,16 @@ struct Router: Sendable {
         guard request.methodIs("POST"), isRoot else { return try endpoint(request.method, path: request.path) }
         let target = request.withHeader("x-amz-target") { self.endpoint(target: $0) }
         // No decompression before authentication.
-        if let isEncoded = request.withHeader("content-encoding", { !Self.isIdentity($0) }), isEncoded { throw .unroutable(.notJSONObject) }
+        if let isEncoded = request.withHeader("content-encoding", { !Self.isIdentity($0) }), isEncoded {
+            throw .unroutable(.notJSONObject)
+        }
         // Try the exact spelling that every SDK sends first, then allow parameters and uppercase letters.
         let contentType: ContentType =
             request.headerEquals("content-type", "application/x-amz-json-1.1")
             ? .awsJSON : request.withHeader("content-type") { ContentType($0) } ?? .other
-        if contentType == .form, target == nil { return try request.withBody { body throws(Refusal) in try self.endpoint(form: body) } }
+        if contentType == .form, target == nil {
+            return try request.withBody { body throws(Refusal) in try self.endpoint(form: body) }
+        }
         // Row 2.
         if contentType == .form || contentType == .other, request.bodyByteCount > 0 {
             throw .unroutable(target == nil ? .noOperation : .otherProtocol)
@@ -134,7 +145,9 @@ struct Router: Sendable {
     /// Routes a presigned call, whose input is all in the query string. Vault and Kubernetes use such URLs as tokens to
     /// identify a caller.
     private func presigned(_ request: borrowing HTTPRequest) -> Endpoint? {
-        let endpoint = try? request.withBytes { bytes throws(Refusal) in try self.endpoint(form: bytes.extracting(request.layout.query)) }
+        let endpoint = try? request.withBytes { bytes throws(Refusal) in
+            try self.endpoint(form: bytes.extracting(request.layout.query))
+        }
         return endpoint?.operation.canBePresigned == true ? endpoint : nil
     }
 
@@ -157,13 +170,17 @@ struct Router: Sendable {
 
         init(_ value: RawSpan) {
             self = value.withUnsafeBytes { bytes in
-                let type = bytes.prefix { $0 != UInt8(ascii: ";") }.reversed().drop { $0 == 0x20 || $0 == 0x09 }.reversed()
+                let type = bytes.prefix { $0 != UInt8(ascii: ";") }.reversed().drop { $0 == 0x20 || $0 == 0x09 }
+                    .reversed()
                 func equals(_ name: StaticString) -> Bool {
                     let name = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
-                    return type.count == name.count && zip(type, name).allSatisfy { ($0 >= 0x41 && $0 <= 0x5A ? $0 | 0x20 : $0) == $1 }
+                    return type.count == name.count
+                        && zip(type, name).allSatisfy { ($0 >= 0x41 && $0 <= 0x5A ? $0 | 0x20 : $0) == $1 }
                 }
                 return equals("application/x-amz-json-1.1")
-                    ? .awsJSON : equals("application/json") ? .plainJSON : equals("application/x-www-form-urlencoded") ? .form : .other
+                    ? .awsJSON
+                    : equals("application/json")
+                        ? .plainJSON : equals("application/x-www-form-urlencoded") ? .form : .other
             }
         }
     }

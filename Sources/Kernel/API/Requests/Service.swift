@@ -35,7 +35,8 @@ package struct Service: Sendable {
     let quotesWholeValues: Bool
 
     package init(
-        name: String, format: ServiceProtocol, operations: [any Operation.Type], writes: WriteMode, recorded: RecordedParameters, secretMembers: [String],
+        name: String, format: ServiceProtocol, operations: [any Operation.Type], writes: WriteMode,
+        recorded: RecordedParameters, secretMembers: [String],
         components: [any Component.Type], alternateTargetPrefix: String? = nil, quotesWholeValues: Bool = false
     ) {
         self.name = name

@@ -32,9 +32,13 @@ package final class Services: Sendable {
         state: ReplicatedState, offering offered: [Service], requestsPerSecondMax: Int = 0, watchersMax: Int = 20_000,
         takesShortSchedules: Bool = false, recorder: CallRecorder? = nil, clock: @escaping @Sendable () -> Timestamp
     ) {
-        for refusal in state.store.schema.refusals { precondition(refusal is any APIRefusal.Type, "\(refusal) must conform to APIRefusal") }
+        for refusal in state.store.schema.refusals {
+            precondition(refusal is any APIRefusal.Type, "\(refusal) must conform to APIRefusal")
+        }
         for service in offered {
-            for kind in service.components { precondition(state.has(kind), "\(service.name) needs \(kind), which no capability makes") }
+            for kind in service.components {
+                precondition(state.has(kind), "\(service.name) needs \(kind), which no capability makes")
+            }
         }
         self.state = state
         self.offered = offered
@@ -43,9 +47,11 @@ package final class Services: Sendable {
         self.clock = clock
         handle = StateHandle(store: state.store, log: state.log, visibility: state.applier, clock: clock)
         recordedParameters = RecordedParameters(joining: offered.map(\.recorded))
-        identities = IdentityDirectory(store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first)
+        identities = IdentityDirectory(
+            store: state.store, applier: state.applier, signIns: state.components(of: (any SignInRegistry).self).first)
         authorizer = Authorizer(
-            directory: identities, applier: state.applier, runnerSessions: state.components(of: (any RunnerSessionIssuer).self).first)
+            directory: identities, applier: state.applier,
+            runnerSessions: state.components(of: (any RunnerSessionIssuer).self).first)
         changes = ChangeQueue(journal: state.store.journal)
         admission = AdmissionControl(watchersMax: watchersMax)
         quota = RequestQuota(perSecondMax: requestsPerSecondMax)

@@ -54,7 +54,8 @@ package final class SessionKeyDirectory: Sendable {
         }
         if let next = keys.next { others.append(masterKey(next)) }
         return SessionTokens(
-            masterKey: masterKey(keys.current), others: others, cluster: store.keyring.clusterID, region: store.scope.region,
+            masterKey: masterKey(keys.current), others: others, cluster: store.keyring.clusterID,
+            region: store.scope.region,
             partition: store.scope.partition)
     }
 

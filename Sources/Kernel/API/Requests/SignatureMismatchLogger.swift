@@ -28,6 +28,8 @@ final class SignatureMismatchLogger: Sendable {
             "from": "\(request.remoteAddress?.ipAddress ?? "")",
         ]
         if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
-        logger.warning("a signature does not match: the client's secret key is wrong, or a proxy has changed the Host header", metadata: metadata)
+        logger.warning(
+            "a signature does not match: the client's secret key is wrong, or a proxy has changed the Host header",
+            metadata: metadata)
     }
 }

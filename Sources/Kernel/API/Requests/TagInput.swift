@@ -5,9 +5,10 @@ package struct TagInput: InputStructure {
     package let key: String?
     package let value: String?
 
-    package init(key: String?, value: String?) { 
-    self.key = key
-    self.value = value }
+    package init(key: String?, value: String?) {
+        self.key = key
+        self.value = value
+    }
 
     package init(reading members: inout Members) {
         key = members.optional("Key", Shapes.tagKey)
@@ -22,7 +23,8 @@ extension [TagInput] {
     package func condition(_ key: ConditionKey) -> ContextValue? {
         switch key {
         case .known(.tagKeys): .texts(compactMap(\.key))
-        case .requestTag(let name): ContextValue(tagValues: filter { $0.key?.lowercased() == name }.map { $0.value ?? "" })
+        case .requestTag(let name):
+            ContextValue(tagValues: filter { $0.key?.lowercased() == name }.map { $0.value ?? "" })
         default: nil
         }
     }

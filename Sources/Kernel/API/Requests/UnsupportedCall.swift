@@ -25,7 +25,9 @@ struct UnsupportedCall: Sendable {
     /// - Returns: Nil for a request that no AWS client would send. Such a request gets the same error as from AWS's
     ///   front end.
     init?(_ request: borrowing HTTPRequest, _ routingFailure: Refusal.RoutingFailure, among offered: [Service]) {
-        guard let service = request.withHeader("authorization", { Self.service(inAuthorization: $0) }) ?? nil else { return nil }
+        guard let service = request.withHeader("authorization", { Self.service(inAuthorization: $0) }) ?? nil else {
+            return nil
+        }
         let known = offered.first { $0.name == service }
         var operation: String? = nil
         var awsMessage: String = ""
@@ -48,7 +50,9 @@ struct UnsupportedCall: Sendable {
             format = isCBOR ? .cbor : service == "s3" ? .s3 : Self.restXMLServices.contains(service) ? .xml : .restJSON
         case .unknownAction, .plainJSON, .notJSONObject, .unsupported: return nil
         }
-        message = awsMessage + (known == nil ? Self.sentence(forService: service) : Self.sentence(for: operation, of: service))
+        message =
+            awsMessage
+            + (known == nil ? Self.sentence(forService: service) : Self.sentence(for: operation, of: service))
     }
 
     private static func sentence(for operation: String?, of service: String) -> String {

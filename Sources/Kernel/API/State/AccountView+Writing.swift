@@ -10,7 +10,8 @@ extension AccountView {
     /// - Parameter owner: The account that owns the affected resource, if it is not the caller's.
     package func propose(_ command: Command, in owner: AccountID? = nil) -> Reply<Outcome> {
         var mutation = Mutation(
-            account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit, command: command)
+            account: owner ?? account, at: now, keyTerm: cluster.store.keyring.currentTerm, permit: permit,
+            command: command)
         mutation.origin = audit.map(Origin.init)
         let write = ProposedWrite(mutation: mutation, audit: audit, promise: eventLoop.makePromise())
         if eventLoop.inEventLoop {

@@ -30,7 +30,9 @@ package final class ReplicatedState: Sendable {
     ///   - log: The log to which writes are proposed. `applier` must be its applier.
     ///   - components: The components of all capabilities, at most one per class.
     ///   - logger: Reports internal failures, such as a record that cannot be decrypted.
-    package init(store: StateStore, log: any ReplicatedLog, applier: Applier, components: [any Component], logger: Logger) {
+    package init(
+        store: StateStore, log: any ReplicatedLog, applier: Applier, components: [any Component], logger: Logger
+    ) {
         self.store = store
         self.log = log
         self.applier = applier
@@ -45,7 +47,9 @@ package final class ReplicatedState: Sendable {
     /// Returns the component of that class. A service lists the components that it uses in ``Service/components``, so
     /// that a missing one is detected at startup.
     package func component<Kind: Component>(_ kind: Kind.Type) -> Kind {
-        guard let index = componentTypes.firstIndex(of: ObjectIdentifier(kind)) else { preconditionFailure("no capability makes \(kind)") }
+        guard let index = componentTypes.firstIndex(of: ObjectIdentifier(kind)) else {
+            preconditionFailure("no capability makes \(kind)")
+        }
         return unsafeDowncast(components[index], to: kind)
     }
 
@@ -69,7 +73,9 @@ package final class ReplicatedState: Sendable {
 
     /// Must be called on `eventLoop`.
     func batchers(of eventLoop: any EventLoop) -> Batchers {
-        batchers.value(of: eventLoop) { (ReadBatcher(log: log, eventLoop: eventLoop), WriteBatcher(log: log, eventLoop: eventLoop)) }
+        batchers.value(of: eventLoop) {
+            (ReadBatcher(log: log, eventLoop: eventLoop), WriteBatcher(log: log, eventLoop: eventLoop))
+        }
     }
 
     /// Runs a query. A failure is logged, and marks the state as possibly damaged.

@@ -17,7 +17,9 @@ enum JoinFrameKind: UInt8 {
 
 extension JoinFrame {
     /// Encodes a frame for sending, and wipes `body`.
-    static func make(_ kind: JoinFrameKind, body: ByteBuffer) -> ByteBuffer { JoinFrame(kind: kind, body: body).encode() }
+    static func make(_ kind: JoinFrameKind, body: ByteBuffer) -> ByteBuffer {
+        JoinFrame(kind: kind, body: body).encode()
+    }
 }
 
 /// Assembles a single frame, and wipes its body on deinit. The join handlers only borrow that body.

@@ -19,7 +19,10 @@ final class PodAuthenticator: Sendable {
     /// Rate-limits logging, since callers are unauthenticated.
     private let logLimiter = Mutex(RateLimiter())
 
-    init(store: StateStore, keyFetcher: IssuerKeyFetcher, logger: Logger, isLost: @escaping @Sendable (NodeID) async -> Bool) {
+    init(
+        store: StateStore, keyFetcher: IssuerKeyFetcher, logger: Logger,
+        isLost: @escaping @Sendable (NodeID) async -> Bool
+    ) {
         self.store = store
         self.keyFetcher = keyFetcher
         self.logger = logger
@@ -31,9 +34,10 @@ final class PodAuthenticator: Sendable {
     ///   - token: The service account token that the node presented.
     func check(_ node: NewNode, token: SecretBytes, now: Timestamp) async throws(JoinRefusal) -> AdmitPod {
         let (trust, nodes): (PodTrust?, [NodeRecord])
-        do { 
-        trust = try store.podTrust()
-        nodes = try store.nodes() } catch { throw .unavailable }
+        do {
+            trust = try store.podTrust()
+            nodes = try store.nodes()
+        } catch { throw .unavailable }
         guard let trust else { throw refusal("no pod may join by its token; see 'conclave cluster pods trust'") }
         let pod = try await pod(of: token, by: trust, now: now)
         guard node.peerAddress.firstLabel == pod.name else { throw .podNameWrong }
@@ -41,23 +45,35 @@ final class PodAuthenticator: Sendable {
         let name = "\(pod.name)/\(pod.uid)"
         admission.node.name = name
         // Compare the full host name, because a node with the same pod name at another site is not a predecessor.
-        let predecessor = nodes.first { $0.state == .active && $0.peerAddress.host == node.peerAddress.host && !$0.publicKeys.contains(node.publicKey) }
+        let predecessor = nodes.first {
+            $0.state == .active && $0.peerAddress.host == node.peerAddress.host
+                && !$0.publicKeys.contains(node.publicKey)
+        }
         if let predecessor, await isLost(predecessor.id) {
-            logger.notice("a joining pod replaces a lost node", metadata: ["pod": "\(name)", "node": "\(predecessor.id)"])
+            logger.notice(
+                "a joining pod replaces a lost node", metadata: ["pod": "\(name)", "node": "\(predecessor.id)"])
             admission.lost = predecessor.id
         }
         return admission
     }
 
-    private func pod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal) -> WebIdentity.Pod {
+    private func pod(of text: SecretBytes, by trust: PodTrust, now: Timestamp) async throws(JoinRefusal)
+        -> WebIdentity.Pod
+    {
         let (token, identity): (WebIdentityToken, WebIdentity)
-        do { token = try WebIdentityToken(text.revealed, now: now.millisecondsSince1970 / 1_000) } catch { throw refusal(error.message) }
+        do { token = try WebIdentityToken(text.revealed, now: now.millisecondsSince1970 / 1_000) } catch {
+            throw refusal(error.message)
+        }
         let keys = try await keys(for: token, by: trust)
         do { identity = try token.verify(by: keys, audiences: [trust.audience]) } catch { throw refusal(error.message) }
         guard identity.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
-        guard identity.subject == trust.subject else { throw refusal("token subject does not match the trusted service account") }
+        guard identity.subject == trust.subject else {
+            throw refusal("token subject does not match the trusted service account")
+        }
         guard let pod = identity.pod else { throw refusal("token is not bound to a pod") }
-        guard pod.name.utf8.count + pod.uid.utf8.count < StateLimits.nodeNameBytesMax else { throw refusal("the pod's name is too long") }
+        guard pod.name.utf8.count + pod.uid.utf8.count < StateLimits.nodeNameBytesMax else {
+            throw refusal("the pod's name is too long")
+        }
         return pod
     }
 
@@ -68,7 +84,9 @@ final class PodAuthenticator: Sendable {
         }
         // Check the issuer first, so that a token from another issuer cannot trigger a fetch.
         guard token.issuer == trust.issuer else { throw refusal("token issuer does not match the trusted issuer") }
-        do { return try await keyFetcher.keys(for: token) } catch { throw refusal("token signing key cannot be fetched: \(error)") }
+        do { return try await keyFetcher.keys(for: token) } catch {
+            throw refusal("token signing key cannot be fetched: \(error)")
+        }
     }
 
     /// Logs the reason, and returns a generic refusal that does not reveal it.
@@ -76,7 +94,8 @@ final class PodAuthenticator: Sendable {
         // Rate-limit by the reason's first 16 characters, which distinguish the kinds of failure and never come from
         // the token.
         if let suppressed = logLimiter.withLock({ $0.admit(String(reason.prefix(16))) }) {
-            logger.warning("the token of a pod is refused", metadata: ["reason": "\(reason)", "suppressed": "\(suppressed)"])
+            logger.warning(
+                "the token of a pod is refused", metadata: ["reason": "\(reason)", "suppressed": "\(suppressed)"])
         }
         return .podRefused
     }

@@ -19,7 +19,8 @@ package struct TokenText {
     package func read(_ text: SecretBytes) -> (secret: SecretBytes, authority: Digest)? {
         text.withUnsafeBytes { bytes in
             let isBlank: (UInt8) -> Bool = {
-                $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\t")
+                $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r")
+                    || $0 == UInt8(ascii: "\t")
             }
             var token = bytes[...].drop(while: isBlank)
             while let last = token.last, isBlank(last) { token = token.dropLast() }
@@ -30,7 +31,9 @@ package struct TokenText {
                 isCanonical = Base64URL.decode(UnsafeRawBufferPointer(rebasing: digits), into: $0)
             }
             guard isCanonical else { return nil }
-            let secret = decoded.withUnsafeBytes { SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<Self.secretByteCount])) }
+            let secret = decoded.withUnsafeBytes {
+                SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0[..<Self.secretByteCount]))
+            }
             return (secret, Digest(bytes32: decoded.bytes.extracting(Self.secretByteCount..<decoded.count)))
         }
     }
@@ -38,11 +41,15 @@ package struct TokenText {
     package func write(_ secret: SecretBytes, _ authority: Digest) -> SecretBytes {
         let raw = SecretBytes(count: Self.secretByteCount + Digest.byteCount) { destination in
             secret.withUnsafeBytes { destination.copyMemory(from: $0) }
-            authority.withUnsafeBytes { UnsafeMutableRawBufferPointer(rebasing: destination[Self.secretByteCount...]).copyMemory(from: $0) }
+            authority.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(rebasing: destination[Self.secretByteCount...]).copyMemory(from: $0)
+            }
         }
         return SecretBytes(count: byteCount) { destination in
             destination.copyBytes(from: prefix)
-            raw.withUnsafeBytes { Base64URL.encode($0, into: UnsafeMutableRawBufferPointer(rebasing: destination[prefix.count...])) }
+            raw.withUnsafeBytes {
+                Base64URL.encode($0, into: UnsafeMutableRawBufferPointer(rebasing: destination[prefix.count...]))
+            }
         }
     }
 }

@@ -35,7 +35,8 @@ package enum IncarnationCounter {
             return try reader.number(UInt64.self)
         }
         guard let number, number < .max, content == encode(number) else {
-            throw KeyringError.file("'\(path)' is damaged; the node needs it to count its restarts: remove the node and join again")
+            throw KeyringError.file(
+                "'\(path)' is damaged; the node needs it to count its restarts: remove the node and join again")
         }
         return number
     }

@@ -18,7 +18,9 @@ package struct AuthorityRotator: LeaderTask {
     package func run(with handle: StateHandle) async {
         while !Task.isCancelled {
             do { try await advanceIfComplete(with: handle) } catch {
-                if !Task.isCancelled { logger.warning("a step of the authority rotation failed; retrying", metadata: ["error": "\(error)"]) }
+                if !Task.isCancelled {
+                    logger.warning("a step of the authority rotation failed; retrying", metadata: ["error": "\(error)"])
+                }
             }
             await handle.sleep(Self.pollInterval)
         }
@@ -26,7 +28,9 @@ package struct AuthorityRotator: LeaderTask {
 
     private func advanceIfComplete(with handle: StateHandle) async throws {
         guard try member.store.clusterRecord()?.rotation?.phase.endsAutomatically == true else { return }
-        guard let step = try member.authorityStep(by: try await member.refreshView()), step.phase.endsAutomatically, step.isComplete else { return }
+        guard let step = try member.authorityStep(by: try await member.refreshView()), step.phase.endsAutomatically,
+            step.isComplete
+        else { return }
         // A rejected proposal was based on outdated state. The next iteration reads the state again.
         _ = try await handle.propose(step.advance)
     }
@@ -53,7 +57,8 @@ extension ClusterMember {
     /// Returns the progress of the current phase, or nil if no CA rotation is in progress.
     package func authorityStep(by view: ClusterView) throws -> AuthorityStep? {
         guard let registry = try store.clusterRegistry(), let rotation = registry.cluster.rotation else { return nil }
-        let members = registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
+        let members =
+            registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
         let done = view.all.filter { $0.authorityThrough == rotation.since }.map { NodeID($0.id) }
         return AuthorityStep(
             phase: rotation.phase, pendingNodes: Set(members).subtracting(done).sorted(),

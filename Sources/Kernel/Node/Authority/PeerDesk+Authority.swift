@@ -20,22 +20,31 @@ extension PeerDesk {
     /// on a new node that replays rotations from before it joined. In both cases the node would return to CAs that the
     /// other nodes have dropped.
     private var rotatingCluster: ClusterRecord? {
-        guard (try? store.node(node.id)) != nil, let record = try? store.clusterRecord(), let rotation = record.rotation else { return nil }
+        guard (try? store.node(node.id)) != nil, let record = try? store.clusterRecord(), let rotation = record.rotation
+        else { return nil }
         return rotation.since <= node.applier.removableIndex ? record : nil
     }
 
     /// Whether the certificate was issued by a CA that is no longer the signer.
     func isSuperseded(_ certificate: Certificate) -> Bool {
-        guard let record = rotatingCluster, let signer = try? Certificate(pem: record.authorityPEM) else { return false }
+        guard let record = rotatingCluster, let signer = try? Certificate(pem: record.authorityPEM) else {
+            return false
+        }
         return !certificate.isIssued(by: signer)
     }
 
     /// Advances this node's part of the rotation. Called once a second. Replacing the certificate is left to
     /// ``renewIfDue()``.
     func advanceAuthorityRotation() {
-        guard !isRenewing, let record = rotatingCluster, let rotation = record.rotation, rotation.since != authority.completedPhaseIndex else { return }
-        guard identity.authorityPEM == record.trustedPEM else { return trust(record.trustedPEM, closingLinks: rotation.phase == .dropping) }
-        if let waiting = renewal.flatMap({ try? Certificate(pem: $0.identity.certificatePEM) }), isSuperseded(waiting) { renewal = nil }
+        guard !isRenewing, let record = rotatingCluster, let rotation = record.rotation,
+            rotation.since != authority.completedPhaseIndex
+        else { return }
+        guard identity.authorityPEM == record.trustedPEM else {
+            return trust(record.trustedPEM, closingLinks: rotation.phase == .dropping)
+        }
+        if let waiting = renewal.flatMap({ try? Certificate(pem: $0.identity.certificatePEM) }), isSuperseded(waiting) {
+            renewal = nil
+        }
         if let certificate, !isSuperseded(certificate) { updateClients(record, since: rotation.since) }
     }
 
@@ -44,7 +53,9 @@ extension PeerDesk {
         next.authorityPEM = authoritiesPEM
         adopt(next) { [self] in
             if closingLinks { transport.closeConnections() }
-            logger.notice(closingLinks ? "this node no longer trusts the old authority" : "this node trusts the old and the new authority")
+            logger.notice(
+                closingLinks
+                    ? "this node no longer trusts the old authority" : "this node trusts the old and the new authority")
         }
     }
 
@@ -57,7 +68,8 @@ extension PeerDesk {
             do {
                 if try result.get() { authority.completedPhaseIndex = since }
             } catch {
-                logger.warning("this node cannot do its part of the authority rotation; retrying", metadata: ["error": "\(error)"])
+                logger.warning(
+                    "this node cannot do its part of the authority rotation; retrying", metadata: ["error": "\(error)"])
             }
         }
     }

@@ -33,7 +33,9 @@ package final class ClusterClock: Sendable {
         var wall: Int64
         var monotonic: Int64
 
-        static var now: Self { Self(wall: WallClock.milliseconds, monotonic: Int64(BootClock.now.nanoseconds / 1_000_000)) }
+        static var now: Self {
+            Self(wall: WallClock.milliseconds, monotonic: Int64(BootClock.now.nanoseconds / 1_000_000))
+        }
         var offset: Int64 { wall - monotonic }
     }
 
@@ -62,7 +64,9 @@ package final class ClusterClock: Sendable {
     package var trustedNow: Timestamp? {
         let reading = read()
         let known = trustedOffset.load(ordering: .relaxed)
-        if known != Self.noOffset, abs(reading.offset - known) <= Self.jitterMax { return Timestamp(millisecondsSince1970: reading.wall) }
+        if known != Self.noOffset, abs(reading.offset - known) <= Self.jitterMax {
+            return Timestamp(millisecondsSince1970: reading.wall)
+        }
         let offset = state.withLock { updateTrustedOffset(&$0, reading) }
         return offset.map { Timestamp(millisecondsSince1970: reading.monotonic + $0) }
     }
@@ -99,12 +103,15 @@ package final class ClusterClock: Sendable {
         let reading = read()
         var tally = state.withLock { $0.tally }
         tally.offsets[id] = reading.offset
-        return tally.offsets.mapValues { ClockReport(verdict: tally.verdict(on: $0), millisecondsAhead: $0 - reading.offset) }
+        return tally.offsets.mapValues {
+            ClockReport(verdict: tally.verdict(on: $0), millisecondsAhead: $0 - reading.offset)
+        }
     }
 
     /// Calls `resume` once: as soon as ``verdict(on:)`` is `confirmed` or `wrong`, or with the current verdict at the
     /// deadline.
-    func whenDecided(on time: Timestamp?, until deadline: Instant, _ resume: @escaping @Sendable (ClockVerdict) -> Void) {
+    func whenDecided(on time: Timestamp?, until deadline: Instant, _ resume: @escaping @Sendable (ClockVerdict) -> Void)
+    {
         let reading = read()
         let verdict: ClockVerdict? = state.withLock { state in
             let verdict = computeVerdict(time, &state, reading)
@@ -125,12 +132,15 @@ package final class ClusterClock: Sendable {
         state.tally.offsets[id] = reading.offset
         let own = state.tally.verdict(on: reading.offset)
         guard own == .confirmed, let time else { return own }
-        return state.tally.verdict(on: time.millisecondsSince1970 - reading.monotonic) == .confirmed ? .confirmed : .wrong
+        return state.tally.verdict(on: time.millisecondsSince1970 - reading.monotonic) == .confirmed
+            ? .confirmed : .wrong
     }
 
     /// Brings ``trustedOffset`` up to date, and returns it.
     private func updateTrustedOffset(_ state: inout State, _ reading: Reading) -> Int64? {
-        if let offset = computeVerdict(nil, &state, reading) == .confirmed ? reading.offset : state.tally.confirmedOffset {
+        if let offset = computeVerdict(nil, &state, reading) == .confirmed
+            ? reading.offset : state.tally.confirmedOffset
+        {
             trustedOffset.store(offset, ordering: .relaxed)
         }
         let offset = trustedOffset.load(ordering: .relaxed)

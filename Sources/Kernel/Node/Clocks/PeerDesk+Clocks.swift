@@ -23,7 +23,9 @@ extension PeerDesk {
     func recordPeerClock(_ milliseconds: Int64?, of peer: NodeID, requestedAt: Instant) {
         // Ignore a delayed response, whose time is outdated. This happens, for example, when this process was
         // suspended.
-        guard let milliseconds, BootClock.now.elapsed(since: requestedAt).nanoseconds <= UInt64(Self.requestTimeout.nanoseconds) else { return }
+        guard let milliseconds,
+            BootClock.now.elapsed(since: requestedAt).nanoseconds <= UInt64(Self.requestTimeout.nanoseconds)
+        else { return }
         let time = Timestamp(millisecondsSince1970: milliseconds)
         node.clock.recordPeerTime(time, of: peer)
         let difference = time.millisecondsSince1970 - WallClock.milliseconds
@@ -60,7 +62,8 @@ extension PeerDesk {
         // Loss of quorum is reported elsewhere.
         case .unconfirmed: return
         case .confirmed: logger.notice("this node's clock agrees with the majority's again")
-        case .disputed: logger.error("no majority of the nodes agrees on the time; writes are refused until the clocks are set")
+        case .disputed:
+            logger.error("no majority of the nodes agrees on the time; writes are refused until the clocks are set")
         case .wrong:
             let ahead = WallClock.seconds - node.clock.now.millisecondsSince1970 / 1_000
             logger.error(

@@ -60,7 +60,8 @@ package final class ClusterMember: Sendable {
         let keyFetcher = IssuerKeyFetcher()
 
         package init(
-            node: NodeSettings, identity: NodeIdentity, identityFile: String, knownNodesFile: String, upgradeHoldFile: String, listenHost: String,
+            node: NodeSettings, identity: NodeIdentity, identityFile: String, knownNodesFile: String,
+            upgradeHoldFile: String, listenHost: String,
             listenPort: Int, peerAddress: NodeAddress?, version: String
         ) {
             self.node = node
@@ -88,7 +89,8 @@ package final class ClusterMember: Sendable {
     private let stopDiskWatch: @Sendable () -> Void
 
     private init(
-        node: Node, address: SocketAddress, peerService: NIOLoopBound<PeerDesk>, transport: PeerTransport, latest: LatestView, store: StateStore,
+        node: Node, address: SocketAddress, peerService: NIOLoopBound<PeerDesk>, transport: PeerTransport,
+        latest: LatestView, store: StateStore,
         verifier: StateVerifier, keyFetcher: IssuerKeyFetcher, logger: Logger
     ) {
         self.verifier = verifier
@@ -117,25 +119,33 @@ package final class ClusterMember: Sendable {
     ) async throws -> ClusterMember {
         let hashes = StateHashes()
         let box = NIOLoopBoundBox.makeEmptyBox(valueType: PeerDesk.self, eventLoop: eventLoop)
-        let verifier = StateVerifier(store: store, interval: configuration.verificationInterval, logger: logger) { configuration.onDamage($0, nil) }
+        let verifier = StateVerifier(store: store, interval: configuration.verificationInterval, logger: logger) {
+            configuration.onDamage($0, nil)
+        }
         var isStarted = false
         defer { if !isStarted { verifier.close() } }
         var listener = Node.Listener { reason in
             switch reason {
             case .retired(let generation):
-                ended("this node was removed from the cluster (membership generation \(generation)); its data may be deleted")
-            case .storage(let fault): fatal("the log cannot be written (\(fault)); check the disk, then start the node again")
+                ended(
+                    "this node was removed from the cluster (membership generation \(generation)); its data may be deleted"
+                )
+            case .storage(let fault):
+                fatal("the log cannot be written (\(fault)); check the disk, then start the node again")
             case .violation(.unsupportedFeatureLevel): fatal(OpenedLog.newerLevel)
             case .violation(.committedEntryRewritten(let index)): box.value?.record(LogConflict(index: index.raw))
-            case .violation(let violation): fatal("the node found that its data contradicts the cluster's (\(violation)); replace this node")
+            case .violation(let violation):
+                fatal("the node found that its data contradicts the cluster's (\(violation)); replace this node")
             }
         }
         listener.handleApplyFailure = { verifier.handle(applyFailure: $0) }
         let node = try await Node.start(
-            configuration.node, store: store, eventLoop: eventLoop, logger: logger, listener: listener, hashes: hashes, fatal: fatal
+            configuration.node, store: store, eventLoop: eventLoop, logger: logger, listener: listener, hashes: hashes,
+            fatal: fatal
         ) { node in
             let desk = try PeerDesk(
-                configuration, node: node, store: store, hashes: hashes, verifier: verifier, logger: logger, fatal: fatal, ended: ended)
+                configuration, node: node, store: store, hashes: hashes, verifier: verifier, logger: logger,
+                fatal: fatal, ended: ended)
             box.value = desk
             return desk
         }
@@ -147,7 +157,8 @@ package final class ClusterMember: Sendable {
         try await eventLoop.submit { desk.value.begin(listeningAt: address) }.get()
         isStarted = true
         return ClusterMember(
-            node: node, address: address, peerService: desk, transport: transport, latest: latest, store: store, verifier: verifier,
+            node: node, address: address, peerService: desk, transport: transport, latest: latest, store: store,
+            verifier: verifier,
             keyFetcher: configuration.keyFetcher, logger: logger)
     }
 
@@ -157,10 +168,14 @@ package final class ClusterMember: Sendable {
     // MARK: The registry
 
     /// Changes the node registry. Returns once the change is applied and visible on this node.
-    package func change(_ command: State.Command) async throws -> Outcome { try await node.handle.proposeAndWait(command) }
+    package func change(_ command: State.Command) async throws -> Outcome {
+        try await node.handle.proposeAndWait(command)
+    }
 
     /// Returns the TLS credential that this node currently presents to others.
-    package func credential() async throws -> Credential { try await node.eventLoop.submit { [peerService] in peerService.value.shownCredential }.get() }
+    package func credential() async throws -> Credential {
+        try await node.eventLoop.submit { [peerService] in peerService.value.shownCredential }.get()
+    }
 
     /// Returns the issue time for a certificate that cannot wait, in seconds since 1970. Until a majority agrees on the
     /// time, this is the issue time of this node's own certificate, which a majority once confirmed.
@@ -185,19 +200,24 @@ package final class ClusterMember: Sendable {
 
     /// Requests every peer's status, and returns the resulting view once each request has completed or failed.
     package func refreshView() async throws -> ClusterView {
-        try await node.eventLoop.flatSubmit { [peerService] in peerService.value.askStatuses().map { peerService.value.view() } }.get()
+        try await node.eventLoop.flatSubmit { [peerService] in
+            peerService.value.askStatuses().map { peerService.value.view() }
+        }.get()
     }
 
     /// Asks a peer to close, which needs no quorum; see ``Configuration/close``.
     package func close(_ peer: NodeID, closing number: UInt64) async -> Bool {
-        let answer = try? await node.eventLoop.flatSubmit { [peerService] in peerService.value.sendRequest(peer, .close, ByteBuffer(integer: number)) }.get()
+        let answer = try? await node.eventLoop.flatSubmit { [peerService] in
+            peerService.value.sendRequest(peer, .close, ByteBuffer(integer: number))
+        }.get()
         return answer?.readableBytes == 1
     }
 
     /// Queries a peer's audit trail. A peer whose release has no audit trail returns nothing.
     package func queryAudit(of peer: NodeID, _ query: ByteBuffer) async throws -> ByteBuffer {
         try await node.eventLoop.flatSubmit { [transport] in
-            transport.request(to: peer, kind: PeerRequestKind.audit.rawValue, body: query, timeout: .seconds(20)).map(\.body)
+            transport.request(to: peer, kind: PeerRequestKind.audit.rawValue, body: query, timeout: .seconds(20)).map(
+                \.body)
         }.get()
     }
 
@@ -213,7 +233,10 @@ package final class ClusterMember: Sendable {
     /// Queries the audit trail copies that a peer holds. The request is sent as bulk traffic, apart from Raft messages.
     package func queryAuditCopies(_ peer: NodeID, _ query: ByteBuffer, seconds: Int64) async throws -> ByteBuffer {
         try await node.eventLoop.flatSubmit { [transport] in
-            transport.request(to: peer, kind: PeerRequestKind.auditCopies.rawValue, body: query, timeout: .seconds(seconds), isBulk: true).map(\.body)
+            transport.request(
+                to: peer, kind: PeerRequestKind.auditCopies.rawValue, body: query, timeout: .seconds(seconds),
+                isBulk: true
+            ).map(\.body)
         }.get()
     }
 
@@ -262,7 +285,10 @@ package final class ClusterMember: Sendable {
 
     /// Generates the keys of a key term. Called on the leader that reserved the term; see ``Rekeying``.
     func makeKeys(term: UInt32) async throws {
-        guard let path = try await node.eventLoop.submit({ [peerService] in peerService.value.configuration.keyringFile }).get() else {
+        guard
+            let path = try await node.eventLoop.submit({ [peerService] in peerService.value.configuration.keyringFile })
+                .get()
+        else {
             throw NodeProblem(description: "this node has no keyring file")
         }
         try store.keyring.makeKeys(term: term, at: path)
@@ -312,5 +338,7 @@ final class LatestView: Sendable {
 
     private let view = Mutex<ClusterView?>(nil)
 
-    func withLock<Result: Sendable>(_ body: (inout sending ClusterView?) -> sending Result) -> Result { view.withLock(body) }
+    func withLock<Result: Sendable>(_ body: (inout sending ClusterView?) -> sending Result) -> Result {
+        view.withLock(body)
+    }
 }

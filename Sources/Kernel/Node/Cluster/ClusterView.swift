@@ -22,11 +22,15 @@ package struct ClusterView: Sendable {
     }
 
     /// Returns a node's role. A deposed leader that still claims to lead is shown as a follower.
-    package func role(of status: NodeStatus) -> String { status.isLeader && status.id != leader?.id ? "follower" : status.role }
+    package func role(of status: NodeStatus) -> String {
+        status.isLeader && status.id != leader?.id ? "follower" : status.role
+    }
 
     /// Returns the number of entries that the leader has committed and the node has not applied; nil if there is no
     /// leader.
-    package func lag(of status: NodeStatus) -> UInt64? { leader.map { $0.commit > status.applied ? $0.commit - status.applied : 0 } }
+    package func lag(of status: NodeStatus) -> UInt64? {
+        leader.map { $0.commit > status.applied ? $0.commit - status.applied : 0 }
+    }
 
     /// Whether the node's lag is within the limit for promoting a learner to voter. The next write may have to wait for
     /// a node that lags more.

@@ -22,7 +22,9 @@ package enum KnownNodes {
             return try ByteReader.decode(content.bytes) { reader throws(DecodingFailure) in
                 try reader.expect(magic)
                 var nodes: [NodeRecord] = []
-                while !reader.isAtEnd { nodes.append(try NodeRecord(decoding: try reader.take(try reader.count(.uint32)).bytes)) }
+                while !reader.isAtEnd {
+                    nodes.append(try NodeRecord(decoding: try reader.take(try reader.count(.uint32)).bytes))
+                }
                 return nodes
             }
         } catch {

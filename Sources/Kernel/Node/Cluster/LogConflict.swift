@@ -44,7 +44,9 @@ extension PeerDesk {
         do {
             if let path = configuration.logConflictFile { try conflict.write(to: path) }
         } catch {
-            logger.error("the log conflict cannot be recorded; copy the data directory before a restart", metadata: ["error": "\(error)"])
+            logger.error(
+                "the log conflict cannot be recorded; copy the data directory before a restart",
+                metadata: ["error": "\(error)"])
         }
     }
 

@@ -14,7 +14,8 @@ extension PeerDesk {
             reasons[NodeID(status.id)] = "the disk of node \(status.id) hangs; repair it first"
         }
         for status in freshStatuses() where status.integrity?.isOutvoted == true {
-            reasons[NodeID(status.id)] = "the state of node \(status.id) differs from the majority's; see 'conclave status'"
+            reasons[NodeID(status.id)] =
+                "the state of node \(status.id) differs from the majority's; see 'conclave status'"
         }
         for (id, report) in node.clock.reports where report.verdict == .wrong {
             reasons[id] = "the clock of node \(id) is wrong; set it first"
@@ -28,7 +29,8 @@ extension PeerDesk {
         let voters = node.board.facts.membership.membership.voters
         let candidates = freshStatuses().filter { status in
             let id = NodeID(status.id)
-            return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isWorking && status.integrity?.isOutvoted != true
+            return voters.contains(id) && clocks[id]?.verdict == .confirmed && status.isWorking
+                && status.integrity?.isOutvoted != true
         }
         return candidates.max { $0.applied < $1.applied }.map { NodeID($0.id) }
     }
@@ -44,7 +46,9 @@ extension PeerDesk {
     }
 
     func transferLeadership(to target: NodeID?) -> EventLoopFuture<String?> {
-        guard let leader = node.board.facts.leader else { return node.eventLoop.makeSucceededFuture("the cluster has no leader at the moment") }
+        guard let leader = node.board.facts.leader else {
+            return node.eventLoop.makeSucceededFuture("the cluster has no leader at the moment")
+        }
         if leader == node.id { return handOver(to: target) }
         var body = ByteBuffer()
         if let target { body.writeInteger(target.raw) }

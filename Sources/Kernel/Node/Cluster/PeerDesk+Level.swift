@@ -7,10 +7,13 @@ internal import State
 extension PeerDesk {
     /// The level to which the leader should raise the cluster.
     var targetLevel: FeatureLevel {
-        let known = freshStatuses().map { (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax ?? FeatureLevel.v0_1.rawValue)) }
+        let known = freshStatuses().map {
+            (NodeID($0.id), FeatureLevel(rawValue: $0.levelMax ?? FeatureLevel.v0_1.rawValue))
+        }
         let own = (node.id, FeatureLevel(rawValue: configuration.node.raft.featureLevelMax))
         return MembershipPlan.level(
-            node.board.facts.membership.membership, known: Dictionary(known + [own]) { _, own in own }, isHeld: hold.latest.isHeld)
+            node.board.facts.membership.membership, known: Dictionary(known + [own]) { _, own in own },
+            isHeld: hold.latest.isHeld)
     }
 
     /// Sets or releases the hold at the operator's request.
@@ -36,7 +39,8 @@ extension PeerDesk {
             if hold.latest.isHeld != wasHeld {
                 logger.notice(
                     wasHeld
-                        ? "upgrades are not held any more" : "upgrades are held: none begins until you run 'conclave cluster upgrade --activate'")
+                        ? "upgrades are not held any more"
+                        : "upgrades are held: none begins until you run 'conclave cluster upgrade --activate'")
             }
         }
         try change(&hold)

@@ -13,13 +13,19 @@ extension PeerDesk {
     /// Requests the findings of all peers. Peers that do not respond are omitted.
     func queryFindings() -> EventLoopFuture<[UInt64: ByteBuffer]> {
         let answers = linked.keys.map { peer in sendRequest(peer, .findings, ByteBuffer()).map { (peer.raw, $0) } }
-        return EventLoopFuture.whenAllComplete(answers, on: node.eventLoop).map { Dictionary(uniqueKeysWithValues: $0.compactMap { try? $0.get() }) }
+        return EventLoopFuture.whenAllComplete(answers, on: node.eventLoop).map {
+            Dictionary(uniqueKeysWithValues: $0.compactMap { try? $0.get() })
+        }
     }
 
     /// Queries all peers about their workers. The timeout is short, because a client is waiting.
     func queryWorkers(_ query: ByteBuffer) -> EventLoopFuture<[ByteBuffer?]> {
-        guard node.board.featureLevel >= .v0_9 else { return node.eventLoop.makeSucceededFuture(linked.keys.map { _ in nil }) }
-        let answers = linked.keys.map { transport.request(to: $0, kind: PeerRequestKind.workers.rawValue, body: query, timeout: .seconds(1)) }
+        guard node.board.featureLevel >= .v0_9 else {
+            return node.eventLoop.makeSucceededFuture(linked.keys.map { _ in nil })
+        }
+        let answers = linked.keys.map {
+            transport.request(to: $0, kind: PeerRequestKind.workers.rawValue, body: query, timeout: .seconds(1))
+        }
         return EventLoopFuture.whenAllComplete(answers, on: node.eventLoop).map { $0.map { try? $0.get().body } }
     }
 
@@ -28,23 +34,36 @@ extension PeerDesk {
         case .status: return node.eventLoop.makeSucceededFuture(answerStatus(body, from: peer))
         case .close:
             let isClosed = body.getInteger(at: body.readerIndex, as: UInt64.self).map(configuration.close) ?? false
-            return node.eventLoop.makeSucceededFuture(PeerReply(status: 0, body: ByteBuffer(repeating: 1, count: isClosed ? 1 : 0)))
+            return node.eventLoop.makeSucceededFuture(
+                PeerReply(status: 0, body: ByteBuffer(repeating: 1, count: isClosed ? 1 : 0)))
         case .newKeys: return node.eventLoop.makeSucceededFuture(answerNewKeys(for: peer))
-        case .findings: return node.eventLoop.makeFutureWithTask { [answer = configuration.findingsQueryHandler] in PeerReply(status: 0, body: answer()) }
+        case .findings:
+            return node.eventLoop.makeFutureWithTask { [answer = configuration.findingsQueryHandler] in
+                PeerReply(status: 0, body: answer())
+            }
         case .transferLeadership:
             let target = body.getInteger(at: body.readerIndex, as: UInt64.self).map(NodeID.init)
             return handOver(to: target).map { PeerReply(status: 0, body: ByteBuffer(string: $0 ?? "")) }
         case .audit:
-            return node.eventLoop.makeFutureWithTask { [answer = configuration.auditQueryHandler] in PeerReply(status: 0, body: await answer(body)) }
+            return node.eventLoop.makeFutureWithTask { [answer = configuration.auditQueryHandler] in
+                PeerReply(status: 0, body: await answer(body))
+            }
         case .auditCopies:
-            return node.eventLoop.makeFutureWithTask { [answerCopyQuestion] in PeerReply(status: 0, body: await answerCopyQuestion(body)) }
+            return node.eventLoop.makeFutureWithTask { [answerCopyQuestion] in
+                PeerReply(status: 0, body: await answerCopyQuestion(body))
+            }
         case .workers:
-            return node.eventLoop.makeFutureWithTask { [answerWorkerQuestion] in PeerReply(status: 0, body: answerWorkerQuestion(body)) }
-        case .verify: return node.eventLoop.makeFutureWithTask { [verifier] in PeerReply(json: await verifier.verify()) }
+            return node.eventLoop.makeFutureWithTask { [answerWorkerQuestion] in
+                PeerReply(status: 0, body: answerWorkerQuestion(body))
+            }
+        case .verify:
+            return node.eventLoop.makeFutureWithTask { [verifier] in PeerReply(json: await verifier.verify()) }
         case .repairImage: return answerRepairImage(body, from: peer)
         case .repairChunk: return answerRepairChunk(body, from: peer)
         case .replaceState:
-            guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self), isActive(peer) else { fallthrough }
+            guard let source = body.getInteger(at: body.readerIndex, as: UInt64.self), isActive(peer) else {
+                fallthrough
+            }
             replaceState(from: NodeID(source))
             return node.eventLoop.makeSucceededFuture(PeerReply(status: 0, body: ByteBuffer()))
         case nil: return node.eventLoop.makeSucceededFuture(.none)

@@ -18,9 +18,12 @@ extension PeerDesk {
         guard node.board.facts.leader == nil, conflict == nil else { return }
         let taken = linked.filter { missing[$0.key] == nil }.values
         let candidates = configuration.joinAddresses.filter { $0 != peerAddress && !taken.contains($0) }
-        let probes = candidates.map { address in probe(address, for: missing.filter { $0.value != address }.map(\.key)) }
+        let probes = candidates.map { address in probe(address, for: missing.filter { $0.value != address }.map(\.key))
+        }
         isSearching = true
-        EventLoopFuture.andAllComplete(probes, on: node.eventLoop).assumeIsolated().whenComplete { [self] _ in isSearching = false }
+        EventLoopFuture.andAllComplete(probes, on: node.eventLoop).assumeIsolated().whenComplete { [self] _ in
+            isSearching = false
+        }
     }
 
     /// Determines which of `peers` is at `address`. The next search retries a failed probe.
@@ -29,11 +32,14 @@ extension PeerDesk {
         var quiet = logger
         quiet.logLevel = .error
         let found = node.eventLoop.makeFutureWithTask { [identity, quiet, version = configuration.version] in
-            try await PeerProbe.answering(at: peers.map { ($0, address) }, identity: identity, version: version, logger: quiet)
+            try await PeerProbe.answering(
+                at: peers.map { ($0, address) }, identity: identity, version: version, logger: quiet)
         }
         return found.assumeIsolated().map { [self] answering in
             for peer in answering where transport.statistics()[peer]?.isUp != true {
-                logger.notice("a peer is found at an address of the setting join", metadata: ["peer": "\(peer)", "address": "\(address)"])
+                logger.notice(
+                    "a peer is found at an address of the setting join",
+                    metadata: ["peer": "\(peer)", "address": "\(address)"])
                 moves.setDiscoveredAddress(address, for: peer)
             }
         }.nonisolated()

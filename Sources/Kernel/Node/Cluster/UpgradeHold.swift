@@ -36,12 +36,17 @@ package struct UpgradeHold: Codable, Equatable, Sendable {
         guard PrivateFile.exists(path) else { return UpgradeHold() }
         let content = try PrivateFile.read(path).withUnsafeBytes { Data($0) }
         guard let hold = try? JSONDecoder().decode(UpgradeHold.self, from: content) else {
-            throw NodeProblem(description: "'\(path)' is damaged; delete it, and hold the upgrade again if it was: conclave cluster upgrade --hold")
+            throw NodeProblem(
+                description:
+                    "'\(path)' is damaged; delete it, and hold the upgrade again if it was: conclave cluster upgrade --hold"
+            )
         }
         return hold
     }
 
-    package func write(to path: String) throws { try PrivateFile.write([UInt8](try JSONEncoder().encode(self)).span.bytes, to: path) }
+    package func write(to path: String) throws {
+        try PrivateFile.write([UInt8](try JSONEncoder().encode(self)).span.bytes, to: path)
+    }
 }
 
 /// This node's latest known ``UpgradeHold``, backed by a file so that it survives restarts.

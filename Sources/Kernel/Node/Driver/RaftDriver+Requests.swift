@@ -69,9 +69,13 @@ extension RaftDriver {
     // MARK: Operator commands
 
     /// - Returns: The outcome; ``CommandResult/Outcome/unknown`` if the node stops.
-    func change(_ change: MembershipChange) -> EventLoopFuture<CommandResult.Outcome> { command { .changeMembership(change, $0) } }
+    func change(_ change: MembershipChange) -> EventLoopFuture<CommandResult.Outcome> {
+        command { .changeMembership(change, $0) }
+    }
 
-    func transferLeadership(to target: NodeID?) -> EventLoopFuture<CommandResult.Outcome> { command { .transferLeadership(to: target, $0) } }
+    func transferLeadership(to target: NodeID?) -> EventLoopFuture<CommandResult.Outcome> {
+        command { .transferLeadership(to: target, $0) }
+    }
 
     private func command(_ input: (Ticket) -> Input) -> EventLoopFuture<CommandResult.Outcome> {
         let promise = eventLoop.makePromise(of: CommandResult.Outcome.self)

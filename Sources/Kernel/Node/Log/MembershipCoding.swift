@@ -22,9 +22,12 @@ extension Membership {
             let generation: UInt64 = try reader.number()
             let featureLevel: UInt16 = try reader.number()
             func nodes() throws(DecodingFailure) -> [NodeID] {
-                try reader.list(length: .uint16, elementBytesMin: 8) { reader throws(DecodingFailure) in NodeID(try reader.number()) }
+                try reader.list(length: .uint16, elementBytesMin: 8) { reader throws(DecodingFailure) in
+                    NodeID(try reader.number())
+                }
             }
-            return Membership(sets: [try nodes(), try nodes(), try nodes()], generation: generation, featureLevel: featureLevel)
+            return Membership(
+                sets: [try nodes(), try nodes(), try nodes()], generation: generation, featureLevel: featureLevel)
         }
         guard let membership else { return nil }
         self = membership

@@ -14,7 +14,9 @@ extension Salvage {
         var next = LogIndex(last.index).next
         while next <= recovered.lastIndex {
             try log.prefetch(from: next)
-            guard let entries = log.entries(from: next, through: recovered.lastIndex, byteCountMax: 1 << 20), let end = entries.last else {
+            guard let entries = log.entries(from: next, through: recovered.lastIndex, byteCountMax: 1 << 20),
+                let end = entries.last
+            else {
                 throw NodeProblem(description: "entry \(next) of the log cannot be read")
             }
             for entry in entries {

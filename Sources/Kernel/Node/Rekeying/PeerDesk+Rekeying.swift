@@ -11,7 +11,9 @@ internal import State
 extension PeerDesk {
     /// The key rotation's state. Nil if it cannot be read, or while a crash could still revert it to the previous
     /// phase. The node then takes no action and reports no progress.
-    private var durableRekeying: Rekeying? { (try? store.rekeying()).flatMap { $0.since <= node.applier.removableIndex ? $0 : nil } }
+    private var durableRekeying: Rekeying? {
+        (try? store.rekeying()).flatMap { $0.since <= node.applier.removableIndex ? $0 : nil }
+    }
 
     /// See ``NodeStatus/rekeyedThrough``.
     var rekeyedThrough: UInt64? {
@@ -42,11 +44,13 @@ extension PeerDesk {
                 try keyring.destroyKeys(before: state.oldestTerm, at: path)
             }
         } else if state.phase == .spreading, keyring.terms.upperBound < state.newestTerm {
-            let holders = freshStatuses().filter { $0.rekeyedThrough == state.since }.map { NodeID($0.id) }.filter(isActive)
+            let holders = freshStatuses().filter { $0.rekeyedThrough == state.since }.map { NodeID($0.id) }.filter(
+                isActive)
             guard let holder = holders.randomElement() else { return }
             let answer = sendRequest(holder, .newKeys, ByteBuffer())
             changeKeys("this node has the new keys") {
-                try keyring.importKeys(Array(try await answer.get().readableBytesView), term: state.newestTerm, at: path)
+                try keyring.importKeys(
+                    Array(try await answer.get().readableBytesView), term: state.newestTerm, at: path)
             }
         }
     }
@@ -55,7 +59,9 @@ extension PeerDesk {
     /// distributed. The state then includes every node removal from before the keys were created.
     func answerNewKeys(for peer: NodeID) -> PeerReply {
         let keyring = store.keyring.copy()
-        guard let state = durableRekeying, state.phase == .spreading, keyring.terms.upperBound == state.newestTerm, isActive(peer) else {
+        guard let state = durableRekeying, state.phase == .spreading, keyring.terms.upperBound == state.newestTerm,
+            isActive(peer)
+        else {
             return PeerReply(status: PeerReply.noAnswer, body: ByteBuffer())
         }
         return PeerReply(status: 0, body: ByteBuffer(bytes: keyring.exportForMember()))
@@ -72,7 +78,8 @@ extension PeerDesk {
                 isRenewing = false
                 return logger.notice(successMessage)
             }
-            logger.warning("this node cannot do its part of the key rotation; retrying", metadata: ["error": "\(error)"])
+            logger.warning(
+                "this node cannot do its part of the key rotation; retrying", metadata: ["error": "\(error)"])
             node.eventLoop.assumeIsolated().scheduleTask(in: .seconds(2)) { [self] in
                 isRenewing = false
                 renewIfDue()

@@ -25,7 +25,9 @@ package struct Rekeyer: LeaderTask {
             do {
                 await handle.sleep(try await runStep(with: handle))
             } catch {
-                if !Task.isCancelled { logger.warning("a step of the key rotation failed; retrying", metadata: ["error": "\(error)"]) }
+                if !Task.isCancelled {
+                    logger.warning("a step of the key rotation failed; retrying", metadata: ["error": "\(error)"])
+                }
                 await handle.sleep(Self.failurePause)
             }
         }
@@ -39,13 +41,20 @@ package struct Rekeyer: LeaderTask {
         // The sweep does not wait for other nodes, so it needs no statuses.
         let statuses = state.sweep == nil ? try await member.refreshView().all : []
         let awaited = member.nodesPendingRekey(in: state, of: registry, by: statuses)
-        guard let command = RekeyPlan.next(state, ownTerm: store.keyring.terms.upperBound, pendingNodes: awaited, nextNode: registry.cluster.nextNodeID),
+        guard
+            let command = RekeyPlan.next(
+                state, ownTerm: store.keyring.terms.upperBound, pendingNodes: awaited,
+                nextNode: registry.cluster.nextNodeID),
             try await propose(command, with: handle) == .done
         else { return Self.waitingPause }
         if case .reserve(let term) = command { try await member.makeKeys(term: term) }
         let next = try store.rekeying()
-        if next.since != state.since { logger.notice("key rotation", metadata: ["phase": "\(next.phase)", "key_term": "\(next.newestTerm)"]) }
-        if next.obstacle != nil { logger.error("the key rotation is stuck at data that cannot be decrypted; see 'conclave cluster status'") }
+        if next.since != state.since {
+            logger.notice("key rotation", metadata: ["phase": "\(next.phase)", "key_term": "\(next.newestTerm)"])
+        }
+        if next.obstacle != nil {
+            logger.error("the key rotation is stuck at data that cannot be decrypted; see 'conclave cluster status'")
+        }
         return next.sweep != nil && next.sweep?.table == state.sweep?.table ? Self.sweepPause : .zero
     }
 
@@ -58,8 +67,11 @@ package struct Rekeyer: LeaderTask {
 
 extension ClusterMember {
     /// Returns the nodes that have not completed the phase, among all that receive the log or are about to.
-    package func nodesPendingRekey(in state: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus]) -> [NodeID] {
-        let members = registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
+    package func nodesPendingRekey(in state: Rekeying, of registry: ClusterRegistry, by statuses: [NodeStatus])
+        -> [NodeID]
+    {
+        let members =
+            registry.nodes.filter { $0.state == .active }.map(\.id) + node.board.facts.membership.membership.members
         let through = Dictionary(statuses.map { (NodeID($0.id), $0.rekeyedThrough ?? 0) }) { first, _ in first }
         return RekeyPlan.pendingNodes(in: state, members: members, through: through)
     }

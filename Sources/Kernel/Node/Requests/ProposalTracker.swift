@@ -23,7 +23,9 @@ final class ProposalTracker: Sendable {
     /// - Parameters:
     ///   - countMax: The maximum number of pending proposals.
     ///   - byteCountMax: Their maximum total size in bytes.
-    init(countMax: Int, byteCountMax: Int) { proposals = Mutex(OpenProposals(countMax: countMax, byteCountMax: byteCountMax)) }
+    init(countMax: Int, byteCountMax: Int) {
+        proposals = Mutex(OpenProposals(countMax: countMax, byteCountMax: byteCountMax))
+    }
 
     /// The number of pending proposals.
     var count: Int { proposals.withLock { $0.count } }
@@ -35,7 +37,9 @@ final class ProposalTracker: Sendable {
     }
 
     func command(of id: ProposalID) -> Raft.Command? { proposals.withLock { $0.command(of: id) } }
-    func contains(where predicate: @Sendable (Raft.Command) -> Bool) -> Bool { proposals.withLock { $0.contains(where: predicate) } }
+    func contains(where predicate: @Sendable (Raft.Command) -> Bool) -> Bool {
+        proposals.withLock { $0.contains(where: predicate) }
+    }
     func mayBeInLog(_ id: ProposalID) { proposals.withLock { $0.markMayBeInLog(id) } }
 
     func applied(_ id: ProposalID, _ outcome: Outcome) {
@@ -45,11 +49,15 @@ final class ProposalTracker: Sendable {
     }
 
     func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false) {
-        guard let (client, failure) = proposals.withLock({ $0.giveUp(id, refusal, isInFlight: isInFlight) }) else { return }
+        guard let (client, failure) = proposals.withLock({ $0.giveUp(id, refusal, isInFlight: isInFlight) }) else {
+            return
+        }
         client.completion(.failure(failure))
     }
 
     func giveUpAll(_ refusal: ProposalFailure, inFlight: Set<ProposalID>) {
-        for (client, failure) in proposals.withLock({ $0.giveUpAll(refusal, inFlight: inFlight) }) { client.completion(.failure(failure)) }
+        for (client, failure) in proposals.withLock({ $0.giveUpAll(refusal, inFlight: inFlight) }) {
+            client.completion(.failure(failure))
+        }
     }
 }

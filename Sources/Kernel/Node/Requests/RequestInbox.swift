@@ -16,7 +16,9 @@ final class RequestInbox: Sendable {
         requests.withLock { requests in ids.map { requests.add($0, deadline: deadline) } }
     }
 
-    func add(_ read: ClientRead<ReadCompletion>) -> NewRequests<ReadCompletion>.AddResult { requests.withLock { $0.add(read) } }
+    func add(_ read: ClientRead<ReadCompletion>) -> NewRequests<ReadCompletion>.AddResult {
+        requests.withLock { $0.add(read) }
+    }
     func take() -> NewRequests<ReadCompletion>.Batch { requests.withLock { $0.take() } }
     func close() { requests.withLock { $0.close() } }
 }

@@ -10,13 +10,21 @@ extension ClusterMember {
     ///   node is about to restart.
     package func verifyStates() async throws -> [NodeID: VerificationResult] {
         let answers = try await node.eventLoop.submit { [peerService, transport] in
-            peerService.value.linked.keys.map { ($0, transport.request(to: $0, kind: PeerRequestKind.verify.rawValue, body: ByteBuffer(), timeout: .hours(1))) }
+            peerService.value.linked.keys.map {
+                (
+                    $0,
+                    transport.request(
+                        to: $0, kind: PeerRequestKind.verify.rawValue, body: ByteBuffer(), timeout: .hours(1))
+                )
+            }
         }.get()
         var results = [node.id: await verifier.verify()]
         if case .damaged? = results[node.id] { return results }
         for (peer, answer) in answers {
             do {
-                results[peer] = try await answer.get().body.decoded(as: VerificationResult.self) ?? .failed(reason: "its answer cannot be read")
+                results[peer] =
+                    try await answer.get().body.decoded(as: VerificationResult.self)
+                    ?? .failed(reason: "its answer cannot be read")
             } catch {
                 let isOlder = error as? PeerRequestError == .notAnswered
                 results[peer] = .failed(reason: isOlder ? "it runs a release before 0.10.0" : "it does not answer")
@@ -28,7 +36,12 @@ extension ClusterMember {
     /// Asks a node, possibly this one, to replace its state with that of `source`. Returns once the node has accepted
     /// the request.
     package func replaceState(of target: NodeID, from source: NodeID) async throws {
-        guard target != node.id else { return try await node.eventLoop.submit { [peerService] in peerService.value.replaceState(from: source) }.get() }
-        _ = try await node.eventLoop.flatSubmit { [peerService] in peerService.value.sendRequest(target, .replaceState, ByteBuffer(integer: source.raw)) }.get()
+        guard target != node.id else {
+            return try await node.eventLoop.submit { [peerService] in peerService.value.replaceState(from: source) }
+                .get()
+        }
+        _ = try await node.eventLoop.flatSubmit { [peerService] in
+            peerService.value.sendRequest(target, .replaceState, ByteBuffer(integer: source.raw))
+        }.get()
     }
 }

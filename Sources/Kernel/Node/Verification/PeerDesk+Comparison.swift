@@ -14,7 +14,8 @@ extension PeerDesk {
         let answering = Set(freshStatuses().map(\.id))
         let equal = comparisons.filter { $0.value.isEqual && $0.value.coversRows && answering.contains($0.key.raw) }
         var integrity = NodeStatus.Integrity(
-            verifiedAt: verifier.passedAt.millisecondsSince1970, checksums: hashes.recentChecksums, equalTo: equal.keys.map(\.raw).sorted(),
+            verifiedAt: verifier.passedAt.millisecondsSince1970, checksums: hashes.recentChecksums,
+            equalTo: equal.keys.map(\.raw).sorted(),
             equalIndex: equal.values.map(\.index).min(), differsFrom: differingPeers.map(\.raw), isOutvoted: isOutvoted)
         integrity.rejectedSnapshot = hashes.rejectedSnapshot.withLock { $0 }
         switch verifier.lastResult {
@@ -35,7 +36,9 @@ extension PeerDesk {
             comparisons[peer] = nil
         } else if let comparison = hashes.compare(changes: status.stateHashes, checksums: status.integrity?.checksums) {
             if !comparison.isEqual, comparisons[peer]?.isEqual != false {
-                logger.error("the state differs from that of another node", metadata: ["node": "\(peer)", "index": "\(comparison.index)"])
+                logger.error(
+                    "the state differs from that of another node",
+                    metadata: ["node": "\(peer)", "index": "\(comparison.index)"])
                 store.suspectDamage()
             }
             comparisons[peer] = comparison
@@ -69,7 +72,9 @@ extension PeerDesk {
         isOutvoted = isNow
         store.isQuarantined = isNow
         if isNow {
-            logger.critical("the state of this node differs from that of the majority; it answers no clients until an operator chooses one")
+            logger.critical(
+                "the state of this node differs from that of the majority; it answers no clients until an operator chooses one"
+            )
         } else {
             logger.notice("the state of this node no longer differs from that of the majority")
         }

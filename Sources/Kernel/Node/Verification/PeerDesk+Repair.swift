@@ -12,7 +12,9 @@ extension PeerDesk {
     private static let chunkByteCount = 1 << 20
 
     func answerRepairImage(_ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
-        guard let request = body.decoded(as: RepairImageRequest.self), isActive(peer) else { return node.eventLoop.makeSucceededFuture(.none) }
+        guard let request = body.decoded(as: RepairImageRequest.self), isActive(peer) else {
+            return node.eventLoop.makeSucceededFuture(.none)
+        }
         if let refusal = refusal(of: request, from: peer) {
             return node.eventLoop.makeSucceededFuture(PeerReply(json: RepairImageOffer.refusal(refusal)))
         }
@@ -20,7 +22,9 @@ extension PeerDesk {
         return offEventLoop { [store, logger, path = repairImagePath(for: peer)] in
             do {
                 let summary = try store.writeSnapshot(to: path) { _ in [] }
-                logger.notice("made a snapshot for the repair of another node", metadata: ["node": "\(peer)", "bytes": "\(summary.fileByteCount)"])
+                logger.notice(
+                    "made a snapshot for the repair of another node",
+                    metadata: ["node": "\(peer)", "bytes": "\(summary.fileByteCount)"])
                 return PeerReply(json: RepairImageOffer.image(byteCount: summary.fileByteCount))
             } catch {
                 return PeerReply(json: RepairImageOffer.failure("cannot make a snapshot (\(error))"))
@@ -45,15 +49,20 @@ extension PeerDesk {
 
     /// Returns the chunk at the offset in `body`. The image is deleted when its last chunk is read.
     func answerRepairChunk(_ body: ByteBuffer, from peer: NodeID) -> EventLoopFuture<PeerReply> {
-        guard let offset = body.getInteger(at: body.readerIndex, as: Int64.self) else { return node.eventLoop.makeSucceededFuture(.none) }
+        guard let offset = body.getInteger(at: body.readerIndex, as: Int64.self) else {
+            return node.eventLoop.makeSucceededFuture(.none)
+        }
         return offEventLoop { [path = repairImagePath(for: peer)] in
-            guard let (bytes, isLast) = SnapshotDepot.chunk(of: path, from: offset, byteCount: Self.chunkByteCount) else { return .none }
+            guard let (bytes, isLast) = SnapshotDepot.chunk(of: path, from: offset, byteCount: Self.chunkByteCount)
+            else { return .none }
             if isLast { unlink(path) }
             return PeerReply(status: 0, body: ByteBuffer(bytes: bytes))
         }
     }
 
-    func discardRepairImage(for peer: NodeID) { _ = offEventLoop { [path = repairImagePath(for: peer)] in unlink(path) } }
+    func discardRepairImage(for peer: NodeID) {
+        _ = offEventLoop { [path = repairImagePath(for: peer)] in unlink(path) }
+    }
 
     /// Makes this node replace its state with that of the node that the operator has chosen.
     func replaceState(from source: NodeID) {
@@ -61,11 +70,14 @@ extension PeerDesk {
         isBeingReplaced = true
         store.isQuarantined = true
         _ = offEventLoop { [onDamage = configuration.onDamage] in
-            onDamage(StateDamage(cause: "it differs from that of node \(source), which the operator has chosen"), source)
+            onDamage(
+                StateDamage(cause: "it differs from that of node \(source), which the operator has chosen"), source)
         }
     }
 
-    private func repairImagePath(for peer: NodeID) -> String { "\(configuration.node.snapshotDirectory)/repair-\(peer).image" }
+    private func repairImagePath(for peer: NodeID) -> String {
+        "\(configuration.node.snapshotDirectory)/repair-\(peer).image"
+    }
 
     private func offEventLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) -> EventLoopFuture<Value> {
         let promise = node.eventLoop.makePromise(of: Value.self)

@@ -39,7 +39,9 @@ package final class RepairLinks: Sendable {
     private let statusRequest: ByteBuffer
     private let environment: Environment
 
-    private init(_ transport: PeerTransport, _ handler: RepairHandler, statusRequest: ByteBuffer, _ environment: Environment) {
+    private init(
+        _ transport: PeerTransport, _ handler: RepairHandler, statusRequest: ByteBuffer, _ environment: Environment
+    ) {
         self.transport = transport
         self.statusRequest = statusRequest
         self.environment = environment
@@ -56,15 +58,20 @@ package final class RepairLinks: Sendable {
         }
         let nodes = try KnownNodes.read(configuration.knownNodesFile)
         let statusRequest = StatusQuestion(
-            claim: IdentityClaims.Claim(incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
-            reach: IdentityClaims.Reach(found: log.isDamaged ? .max : log.lastIndex.raw), address: configuration.peerAddress
+            claim: IdentityClaims.Claim(
+                incarnation: configuration.node.incarnation.raw, nonce: .random(in: .min ... .max)),
+            reach: IdentityClaims.Reach(found: log.isDamaged ? .max : log.lastIndex.raw),
+            address: configuration.peerAddress
         ).encode()
         let links = try await environment.eventLoop.submit {
-            let handler = RepairHandler(configuration, nodes: nodes, term: log.hardState.term, damage: damage, environment)
+            let handler = RepairHandler(
+                configuration, nodes: nodes, term: log.hardState.term, damage: damage, environment)
             let transport = try PeerTransport(
                 configuration: PeerTransportConfiguration(
-                    identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort, buildVersion: configuration.version),
-                credential: identity.credential, authoritiesPEM: identity.authorityPEM, eventLoop: environment.eventLoop, logger: environment.logger,
+                    identity: name, listenHost: configuration.listenHost, listenPort: configuration.listenPort,
+                    buildVersion: configuration.version),
+                credential: identity.credential, authoritiesPEM: identity.authorityPEM,
+                eventLoop: environment.eventLoop, logger: environment.logger,
                 handler: handler)
             return RepairLinks(transport, handler, statusRequest: statusRequest, environment)
         }.get()
@@ -89,7 +96,12 @@ package final class RepairLinks: Sendable {
             let addresses = handler.value.addresses
             transport.setPeers(addresses.mapValues { PeerAddress(host: $0.host, port: Int($0.port)) })
             return addresses.keys.sorted().map {
-                ($0, transport.request(to: $0, kind: PeerRequestKind.status.rawValue, body: statusRequest, timeout: PeerDesk.requestTimeout))
+                (
+                    $0,
+                    transport.request(
+                        to: $0, kind: PeerRequestKind.status.rawValue, body: statusRequest,
+                        timeout: PeerDesk.requestTimeout)
+                )
             }
         }.get()
         var found: [(peer: NodeID, problem: String?, isLeader: Bool)] = []
@@ -109,7 +121,9 @@ package final class RepairLinks: Sendable {
         return (found.filter { !$0.isLeader } + found.filter(\.isLeader)).map { ($0.peer, $0.problem) }
     }
 
-    func sendRequest(_ peer: NodeID, _ kind: PeerRequestKind, _ body: ByteBuffer, timeout: TimeAmount) async throws -> ByteBuffer {
+    func sendRequest(_ peer: NodeID, _ kind: PeerRequestKind, _ body: ByteBuffer, timeout: TimeAmount) async throws
+        -> ByteBuffer
+    {
         try await environment.eventLoop.flatSubmit { [transport] in
             transport.request(to: peer, kind: kind.rawValue, body: body, timeout: timeout, isBulk: true).map(\.body)
         }.get()
@@ -128,7 +142,10 @@ private final class RepairHandler: PeerTransportHandler {
     private let term: Term
     private let damage: String
 
-    init(_ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damage: String, _ environment: RepairLinks.Environment) {
+    init(
+        _ configuration: ClusterMember.Configuration, nodes: [NodeRecord], term: Term, damage: String,
+        _ environment: RepairLinks.Environment
+    ) {
         self.configuration = configuration
         self.nodes = nodes
         self.term = term
@@ -141,7 +158,9 @@ private final class RepairHandler: PeerTransportHandler {
     /// A node that joined after the known-nodes file was written is trusted on its certificate from the cluster's CA
     /// alone.
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding {
-        guard let record = nodes.first(where: { $0.id == node }) else { return nodes.allSatisfy { $0.id < node } ? .member : .unknown }
+        guard let record = nodes.first(where: { $0.id == node }) else {
+            return nodes.allSatisfy { $0.id < node } ? .member : .unknown
+        }
         return record.state == .active && record.publicKeys.contains(certificate.publicKeySHA256) ? .member : .unknown
     }
 
@@ -171,7 +190,8 @@ private final class RepairHandler: PeerTransportHandler {
     private var status: NodeStatus {
         var status = NodeStatus(
             NodeBoard.Facts(term: term), id: configuration.node.id, diskFreeByteCount: nil, isDiskLow: false,
-            certificateNotAfter: (try? Certificate(pem: configuration.identity.certificatePEM))?.notAfter ?? 0, version: configuration.version,
+            certificateNotAfter: (try? Certificate(pem: configuration.identity.certificatePEM))?.notAfter ?? 0,
+            version: configuration.version,
             stateHashes: [])
         status.role = "damaged"
         status.levelMax = configuration.node.raft.featureLevelMax
@@ -181,7 +201,9 @@ private final class RepairHandler: PeerTransportHandler {
     }
 
     func refused(by node: NodeID, _ end: LinkEnd) {
-        if end == .removed { environment.ended("node \(configuration.node.id) was removed from the cluster, as node \(node) says") }
+        if end == .removed {
+            environment.ended("node \(configuration.node.id) was removed from the cluster, as node \(node) says")
+        }
     }
 
     func received(_ message: Message) {}

@@ -27,7 +27,9 @@ extension ByteBuffer {
         self.init(bytes: (try? JSONEncoder().encode(value)) ?? Data())
     }
 
-    func decoded<Value: Decodable>(as type: Value.Type) -> Value? { try? JSONDecoder().decode(type, from: Data(readableBytesView)) }
+    func decoded<Value: Decodable>(as type: Value.Type) -> Value? {
+        try? JSONDecoder().decode(type, from: Data(readableBytesView))
+    }
 }
 
 extension PeerReply {

@@ -20,9 +20,10 @@ package final class StateRepair {
         /// Whether a peer created an image that went unused, so that the next attempt should wait longer.
         package let needsBackoff: Bool
 
-        package init(reason: String, needsBackoff: Bool = false) { 
-        self.reason = reason
-        self.needsBackoff = needsBackoff }
+        package init(reason: String, needsBackoff: Bool = false) {
+            self.reason = reason
+            self.needsBackoff = needsBackoff
+        }
     }
 
     package let links: RepairLinks
@@ -31,7 +32,9 @@ package final class StateRepair {
     private let recovered: RecoveredLog
 
     /// Opens the log, and starts the peer links.
-    package init(_ configuration: ClusterMember.Configuration, damage: String, links: RepairLinks.Environment) async throws {
+    package init(_ configuration: ClusterMember.Configuration, damage: String, links: RepairLinks.Environment)
+        async throws
+    {
         settings = configuration.node
         (log, recovered) = try OpenedLog.open(settings)
         self.links = try await RepairLinks.start(configuration, log: recovered, damage: damage, links)
@@ -44,7 +47,8 @@ package final class StateRepair {
     ///     source.
     ///   - makeStore: Creates a new, empty state.
     /// - Returns: The source node. The new state is durable and closed, and the log is consistent with it.
-    package func fetch(from chosen: NodeID?, into makeStore: () throws -> StateStore) async throws(FetchError) -> NodeID {
+    package func fetch(from chosen: NodeID?, into makeStore: () throws -> StateStore) async throws(FetchError) -> NodeID
+    {
         var refusals: [String] = []
         var needsBackoff = false
         for (peer, problem) in await links.candidates() where chosen == nil || peer == chosen {
@@ -60,18 +64,24 @@ package final class StateRepair {
                 refusals.append("node \(peer) \(blockedReason.reason)")
                 needsBackoff = needsBackoff || blockedReason.needsBackoff
             } catch {
-                refusals.append(error is PeerRequestError ? "node \(peer) does not answer" : "the state of node \(peer) cannot be stored (\(error))")
+                refusals.append(
+                    error is PeerRequestError
+                        ? "node \(peer) does not answer" : "the state of node \(peer) cannot be stored (\(error))")
                 needsBackoff = needsBackoff || !(error is PeerRequestError)
             }
         }
-        guard !refusals.isEmpty else { throw FetchError(reason: chosen.map { "there is no other node \($0)" } ?? "the cluster has no other node") }
+        guard !refusals.isEmpty else {
+            throw FetchError(reason: chosen.map { "there is no other node \($0)" } ?? "the cluster has no other node")
+        }
         throw FetchError(reason: refusals.joined(separator: ", "), needsBackoff: needsBackoff)
     }
 
     /// Whether the node can resume from this state with its own log. This is true for an empty state if the log still
     /// has every entry.
     package func canResume(from store: StateStore) -> Bool {
-        guard let index = (try? store.committedIndex()).map(LogIndex.init), index > .zero || !recovered.isDamaged else { return false }
+        guard let index = (try? store.committedIndex()).map(LogIndex.init), index > .zero || !recovered.isDamaged else {
+            return false
+        }
         return recovered.reaches(stateAt: index, keyring: store.keyring)
     }
 
@@ -91,8 +101,11 @@ package final class StateRepair {
             let file = try DurableFile(path: path)
             var offset: Int64 = 0
             while offset < byteCount {
-                let chunk = try await links.sendRequest(peer, .repairChunk, ByteBuffer(integer: offset), timeout: .seconds(60))
-                guard chunk.readableBytes > 0 else { throw FetchError(reason: "has sent an incomplete snapshot", needsBackoff: true) }
+                let chunk = try await links.sendRequest(
+                    peer, .repairChunk, ByteBuffer(integer: offset), timeout: .seconds(60))
+                guard chunk.readableBytes > 0 else {
+                    throw FetchError(reason: "has sent an incomplete snapshot", needsBackoff: true)
+                }
                 try file.write(chunk.readableBytesSpan)
                 offset += Int64(chunk.readableBytes)
             }
@@ -105,18 +118,24 @@ package final class StateRepair {
     private func alignLog(with store: StateStore) throws {
         let position = try store.committedPosition()
         let last = EntryID(term: Term(position.term), index: LogIndex(position.index))
-        guard last.index >= recovered.compactedThrough.index else { throw FetchError(reason: "is too far behind", needsBackoff: true) }
+        guard last.index >= recovered.compactedThrough.index else {
+            throw FetchError(reason: "is too far behind", needsBackoff: true)
+        }
         if last.index <= recovered.lastIndex, recovered.term(at: last.index) == last.term { return }
-        guard last.index > recovered.commit else { throw FetchError(reason: "lacks writes that this node has confirmed", needsBackoff: true) }
+        guard last.index > recovered.commit else {
+            throw FetchError(reason: "lacks writes that this node has confirmed", needsBackoff: true)
+        }
         guard let row = try store.committedMembership(), let membership = Membership(encoded: row.encoded) else {
             throw FetchError(reason: "has a state without members", needsBackoff: true)
         }
         let image = SnapshotImage(last: last, fingerprint: 0)
-        let reset = SnapshotMeta(image: image, membership: membership, membershipIndex: LogIndex(row.index), byteCount: 0)
+        let reset = SnapshotMeta(
+            image: image, membership: membership, membershipIndex: LogIndex(row.index), byteCount: 0)
         let hardState = last.term > recovered.hardState.term ? HardState(term: last.term, vote: nil) : nil
         try log.append([
             LogWrite(
-                sequence: WriteSequence(1), hardState: hardState, reset: reset, truncateFrom: nil, entries: [], commit: last.index,
+                sequence: WriteSequence(1), hardState: hardState, reset: reset, truncateFrom: nil, entries: [],
+                commit: last.index,
                 endsRecovery: false)
         ])
         _ = try log.sync()

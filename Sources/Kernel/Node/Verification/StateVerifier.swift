@@ -59,7 +59,8 @@ final class StateVerifier: Sendable {
         await withCheckedContinuation { continuation in
             hasWaiter.store(true, ordering: .relaxed)
             if (try? requests.add({ continuation.resume(returning: $0) })) == nil {
-                continuation.resume(returning: .failed(reason: "the node is stopping, or too many verifications are waiting"))
+                continuation.resume(
+                    returning: .failed(reason: "the node is stopping, or too many verifications are waiting"))
             }
         }
     }
@@ -88,7 +89,9 @@ final class StateVerifier: Sendable {
             let wake = isSuspected.load(ordering: .relaxed) ? min(due, suspicionDue) : due
             let (waiting, isEnded) = requests.takeAll(waiting: max(0, Int((wake - .now) / .milliseconds(1)) + 1))
             let start = ContinuousClock.now
-            let isUrgent = !waiting.isEmpty || store.environment.hasSeenDamage || isSuspected.load(ordering: .relaxed) && start >= suspicionDue
+            let isUrgent =
+                !waiting.isEmpty || store.environment.hasSeenDamage
+                || isSuspected.load(ordering: .relaxed) && start >= suspicionDue
             if isUrgent || start >= due {
                 let decodesRows = isSuspected.exchange(false, ordering: .relaxed) || lastResult != .passed
                 hasWaiter.store(false, ordering: .relaxed)
@@ -133,7 +136,9 @@ final class StateVerifier: Sendable {
         } catch let damage as StateDamage {
             reportDamage(damage)
         } catch {
-            if !(error is CancellationError) { logger.warning("the state cannot be verified", metadata: ["error": "\(error)"]) }
+            if !(error is CancellationError) {
+                logger.warning("the state cannot be verified", metadata: ["error": "\(error)"])
+            }
             setResult(.failed(reason: error is CancellationError ? "the node is stopping" : "\(error)"))
         }
     }

@@ -22,7 +22,8 @@ package struct AdminClient: Sendable {
     package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
         let json = try sendRequest(ClusterRequest.status)
         guard var status = try? JSONText.value(ClusterStatus.self, from: json) else {
-            throw CommandFailure(description: "the running node speaks another version; run the same version of conclave")
+            throw CommandFailure(
+                description: "the running node speaks another version; run the same version of conclave")
         }
         status.nodes.sort { $0.id < $1.id }
         return (status, json)
@@ -49,7 +50,9 @@ package struct AdminClient: Sendable {
         let answer = AdminResponseReader(descriptor: try connectSocket(), timeoutSeconds: request.timeoutSeconds)
         var line = [UInt8](try request.line())
         line.append(UInt8(ascii: "\n"))
-        guard send(answer.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else { throw AdminResponseReader.failure("cannot ask the node") }
+        guard send(answer.descriptor, line, line.count, CInt(MSG_NOSIGNAL)) == line.count else {
+            throw AdminResponseReader.failure("cannot ask the node")
+        }
         let resultLine = Data(try answer.firstLine())
         guard let result = try? JSONDecoder().decode(AdminResult.self, from: resultLine) else {
             throw CommandFailure(description: "the node ended before it answered; look at its log")
@@ -67,14 +70,19 @@ package struct AdminClient: Sendable {
         let path = Array(directory.shortPath.utf8)
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path) }
         let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) }
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
+            }
         }
         guard status == 0 else {
             let reason = String(cString: strerror(errno))
             close(descriptor)
             // A user without access to the directory cannot see whether it holds a node.
             guard self.directory.hasNode || errno == EACCES else {
-                throw NodeNotRunning(description: "'\(self.directory.path)' holds no node; give the data directory with which 'conclave serve' runs")
+                throw NodeNotRunning(
+                    description:
+                        "'\(self.directory.path)' holds no node; give the data directory with which 'conclave serve' runs"
+                )
             }
             throw NodeNotRunning(
                 description:
@@ -126,10 +134,14 @@ package struct AdminResponseReader: ~Copyable {
         while true {
             let count = recv(descriptor, &chunk, chunk.count, flags)
             if count >= 0 { return count }
-            if errno == EAGAIN { throw CommandFailure(description: "the node runs and does not answer; look at its log") }
+            if errno == EAGAIN {
+                throw CommandFailure(description: "the node runs and does not answer; look at its log")
+            }
             guard errno == EINTR else { throw Self.failure("cannot read the node's answer") }
         }
     }
 
-    fileprivate static func failure(_ what: String) -> CommandFailure { CommandFailure(description: "\(what): \(String(cString: strerror(errno)))") }
+    fileprivate static func failure(_ what: String) -> CommandFailure {
+        CommandFailure(description: "\(what): \(String(cString: strerror(errno)))")
+    }
 }

@@ -20,7 +20,9 @@ package struct AdminHandler: Sendable {
         /// for memory.
         package var stream: (@Sendable (AdminStream) throws -> Void)?
 
-        package init(error: String? = nil, body: SecretBytes? = nil, stream: (@Sendable (AdminStream) throws -> Void)? = nil) {
+        package init(
+            error: String? = nil, body: SecretBytes? = nil, stream: (@Sendable (AdminStream) throws -> Void)? = nil
+        ) {
             self.error = error
             self.body = body ?? SecretBytes(count: 0) { _ in }
             self.stream = stream
@@ -32,9 +34,10 @@ package struct AdminHandler: Sendable {
     private let node: NodeContext
     private let capabilities: [any Capability]
 
-    package init(_ node: NodeContext, capabilities: [any Capability]) { 
-    self.node = node
-    self.capabilities = capabilities }
+    package init(_ node: NodeContext, capabilities: [any Capability]) {
+        self.node = node
+        self.capabilities = capabilities
+    }
 
     /// Handles a request, and returns once it is audited. An unwritable trail does not block the request, since the
     /// operator may be trying to fix it.
@@ -59,8 +62,12 @@ package struct AdminHandler: Sendable {
     }
 
     private func parse(_ line: Data) -> AdminCall? {
-        if let request = ClusterAccountRequest(line: line) { return AdminCall(request: request) { try await request.answer(on: node) } }
-        guard let request = ClusterRequest(line: line) else { return capabilities.lazy.compactMap { $0.parseAdminRequest(line, on: node) }.first }
+        if let request = ClusterAccountRequest(line: line) {
+            return AdminCall(request: request) { try await request.answer(on: node) }
+        }
+        guard let request = ClusterRequest(line: line) else {
+            return capabilities.lazy.compactMap { $0.parseAdminRequest(line, on: node) }.first
+        }
         let handler = ClusterHandler(node: node, observers: capabilities.compactMap { $0 as? any RemovalObserver })
         return AdminCall(request: request) { try await handler.answer(request) }
     }
@@ -69,7 +76,10 @@ package struct AdminHandler: Sendable {
         do {
             return try await call.answer()
         } catch ProposalFailure.stopping where node.member.lastView?.own.conflictIndex != nil {
-            return Answer(error: "this node's log conflicts with the leader's, so it stays out of the cluster; run the command on another node")
+            return Answer(
+                error:
+                    "this node's log conflicts with the leader's, so it stays out of the cluster; run the command on another node"
+            )
         } catch let failure as ProposalFailure {
             AuditRecordBuilder.current?.add { $0 = $0.with(.unknown) }
             return Answer(error: "\(failure)")
@@ -84,13 +94,17 @@ package struct AdminHandler: Sendable {
 
     /// Returns the expiry time of a token that is created now.
     package static func tokenExpiry(validSeconds: Int64) throws(CommandFailure) -> Timestamp {
-        guard (60...tokenSecondsMax).contains(validSeconds) else { throw CommandFailure(description: "a token is valid for a minute to 30 days") }
+        guard (60...tokenSecondsMax).contains(validSeconds) else {
+            throw CommandFailure(description: "a token is valid for a minute to 30 days")
+        }
         return WallClock.now.adding(milliseconds: validSeconds * 1_000)
     }
 }
 
 extension AdminHandler.Answer {
-    package static var unknownRequest: Self { Self(error: "the running node does not know this request; run the same version of conclave") }
+    package static var unknownRequest: Self {
+        Self(error: "the running node does not know this request; run the same version of conclave")
+    }
 
     /// Creates a response whose body is what `--format json` prints.
     package init(json value: some Encodable) {
@@ -100,6 +114,7 @@ extension AdminHandler.Answer {
 
     /// Creates a response that carries a token, which `RunningNode.show(tokenIn:)` parses.
     package init(token: SecretBytes, expiresAt: Timestamp) {
-        self.init(body: SecretBytes(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#))
+        self.init(
+            body: SecretBytes(#"{"token":""#, token, #"","expires_at":\#(expiresAt.millisecondsSince1970 / 1_000)}"#))
     }
 }

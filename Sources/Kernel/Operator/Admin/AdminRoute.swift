@@ -7,20 +7,27 @@ package struct AdminRoute<Owner: Sendable>: Sendable {
     /// Parses a request line; returns nil if it is a different type of request.
     fileprivate let parse: @Sendable (Data, Owner, NodeContext) -> AdminCall?
 
-    package init<Request: AdminRequest>(_ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Answer) {
+    package init<Request: AdminRequest>(
+        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request) async throws -> AdminHandler.Answer
+    ) {
         self.init(type) { owner, request, _ in try await answer(owner, request) }
     }
 
     private init<Request: AdminRequest>(
-        _ type: Request.Type, answer: @escaping @Sendable (Owner, Request, NodeContext) async throws -> AdminHandler.Answer
+        _ type: Request.Type,
+        answer: @escaping @Sendable (Owner, Request, NodeContext) async throws -> AdminHandler.Answer
     ) {
         self.type = type
-        parse = { line, owner, node in Request(line: line).map { request in AdminCall(request: request) { try await answer(owner, request, node) } } }
+        parse = { line, owner, node in
+            Request(line: line).map { request in AdminCall(request: request) { try await answer(owner, request, node) }
+            }
+        }
     }
 
     /// Creates the route for an ``AdminQuery`` that ``AdminClient`` sends over the admin socket.
     package static func adminQuery<Query: AdminQuery>(_ type: Query.Type) -> Self {
-        Self(AdminQueryRequest<Query>.self) { _, request, node in AdminHandler.Answer(json: try await request.question.answer(for: .operator, on: node))
+        Self(AdminQueryRequest<Query>.self) { _, request, node in
+            AdminHandler.Answer(json: try await request.question.answer(for: .operator, on: node))
         }
     }
 }
@@ -35,5 +42,7 @@ extension Capability {
     static var requestTypes: [any AdminRequest.Type] { requests.map { $0.type } }
 
     /// - Returns: Nil if the line is not one of this capability's requests.
-    func parseAdminRequest(_ line: Data, on node: NodeContext) -> AdminCall? { Self.requests.lazy.compactMap { $0.parse(line, self, node) }.first }
+    func parseAdminRequest(_ line: Data, on node: NodeContext) -> AdminCall? {
+        Self.requests.lazy.compactMap { $0.parse(line, self, node) }.first
+    }
 }

@@ -13,13 +13,17 @@ package struct LocalCaller: Sendable {
     private let group: gid_t
 
     package static func of(_ channel: any Channel) async -> LocalCaller? {
-        try? await (channel as? any SocketOptionProvider)?.unsafeGetSocketOption(level: Int(SOL_SOCKET), name: SO_PEERCRED).get() as LocalCaller?
+        try? await (channel as? any SocketOptionProvider)?.unsafeGetSocketOption(
+            level: Int(SOL_SOCKET), name: SO_PEERCRED
+        ).get() as LocalCaller?
     }
 
     /// The caller's login UID if available, otherwise its UID. All operators act as the data directory's owner, but the
     /// login UID survives sudo.
     package var name: String {
-        let login = (try? TextFile.read("/proc/\(process)/loginuid")).flatMap { uid_t($0.trimmed) }.flatMap { $0 == .max ? nil : $0 }
+        let login = (try? TextFile.read("/proc/\(process)/loginuid")).flatMap { uid_t($0.trimmed) }.flatMap {
+            $0 == .max ? nil : $0
+        }
         return "uid:\(login ?? user)"
     }
 

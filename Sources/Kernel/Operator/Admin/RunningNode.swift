@@ -12,9 +12,13 @@ package struct RunningNode: ParsableArguments {
 
     package init() {}
 
-    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes { try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request) }
+    package func sendRequest(_ request: some AdminRequest) throws -> SecretBytes {
+        try AdminClient(directory: DataDirectory(flag: dataDir)).sendRequest(request)
+    }
 
-    package func status() throws -> (status: ClusterStatus, json: SecretBytes) { try AdminClient(directory: DataDirectory(flag: dataDir)).status() }
+    package func status() throws -> (status: ClusterStatus, json: SecretBytes) {
+        try AdminClient(directory: DataDirectory(flag: dataDir)).status()
+    }
 
     package func show(tokenIn answer: SecretBytes) throws {
         if format == .json { return FileHandles.print(answer) }
@@ -26,5 +30,7 @@ package struct RunningNode: ParsableArguments {
     }
 
     /// Prints a success message, or `{"done":true}` in JSON format.
-    package func printSuccess(_ message: String) { FileHandles.print(format == .json ? "{\"done\":true}\n" : message + "\n") }
+    package func printSuccess(_ message: String) {
+        FileHandles.print(format == .json ? "{\"done\":true}\n" : message + "\n")
+    }
 }

@@ -28,7 +28,8 @@ struct AuthorityReport: Codable, Sendable {
             case .dropping: "dropping the old authority"
             }
         if isWaiting { return "Authority rotation: \(work). It waits for \(pendingDescription)." }
-        let next = phase == .trusting ? " When all clients trust both, run: conclave operator rotate-authority --finish" : ""
+        let next =
+            phase == .trusting ? " When all clients trust both, run: conclave operator rotate-authority --finish" : ""
         return "Authority rotation: \(work)." + next
     }
 
@@ -40,7 +41,8 @@ struct AuthorityReport: Codable, Sendable {
                 ? "region \(name) (it is paused: resume or remove it)"
                 : "region \(name) (it has not confirmed: it must be reachable, and upgraded to release 0.9.0)"
         }
-        return ((nodes.isEmpty ? [] : ["\(nodes) (if one is down, start or remove it)"]) + regions).joined(separator: " and ")
+        return ((nodes.isEmpty ? [] : ["\(nodes) (if one is down, start or remove it)"]) + regions).joined(
+            separator: " and ")
     }
 }
 

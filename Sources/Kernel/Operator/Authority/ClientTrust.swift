@@ -16,7 +16,10 @@ package final class ClientTrust: Sendable {
         /// Issues a certificate from the record's CA, for use by new connections.
         let reissue: @Sendable (ClusterRecord) throws -> Void
 
-        package init(server: HTTPServer, certificate: ServedCertificate?, reissue: @escaping @Sendable (ClusterRecord) throws -> Void) {
+        package init(
+            server: HTTPServer, certificate: ServedCertificate?,
+            reissue: @escaping @Sendable (ClusterRecord) throws -> Void
+        ) {
             self.server = server
             self.certificate = certificate
             self.reissue = reissue

@@ -49,11 +49,14 @@ package struct RotateAuthority: AsyncParsableCommand {
         2. Save a snapshot, here and in each paired region: an older one brings the old authority back.
         """
 
-    private func isRunning(_ report: AuthorityReport) -> Bool { finish ? report.phase != .trusting : report.phase == .trusting && report.isWaiting }
+    private func isRunning(_ report: AuthorityReport) -> Bool {
+        finish ? report.phase != .trusting : report.phase == .trusting && report.isWaiting
+    }
 
     private func report() throws(CommandFailure) -> AuthorityReport? {
         do { return try node.status().status.authorityRotation } catch {
-            throw CommandFailure(description: "the authority rotation goes on, but cannot be watched from here: \(error)")
+            throw CommandFailure(
+                description: "the authority rotation goes on, but cannot be watched from here: \(error)")
         }
     }
 }

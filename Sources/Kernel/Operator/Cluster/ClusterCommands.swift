@@ -7,7 +7,8 @@ internal import Glibc
 package enum ClusterCommands {
     package static func all<Main: Program>(of program: Main.Type) -> [any ParsableCommand.Type] {
         [
-            Status<Main>.self, Members.self, Authority.self, Token.self, Pods.self, Add.self, Remove.self, Replace.self, TransferLeader.self,
+            Status<Main>.self, Members.self, Authority.self, Token.self, Pods.self, Add.self, Remove.self, Replace.self,
+            TransferLeader.self,
             Upgrade.self, ClusterVerify.self, Account.self,
         ]
     }
@@ -43,7 +44,9 @@ extension ClusterCommands {
                 FileHandles.print(coloured: ClusterTable.text(status, flags: Main.statusFlags))
                 // Ignore errors: the caller may not have permission, and the exit status does not depend on the
                 // findings.
-                if let report = try? await options.connect().send(GetStatus()) { FileHandles.print(coloured: report.summaryLine) }
+                if let report = try? await options.connect().send(GetStatus()) {
+                    FileHandles.print(coloured: report.summaryLine)
+                }
             }
             switch status.health {
             case .healthy: return
@@ -63,7 +66,9 @@ extension ClusterCommands {
             let (status, json) = try node.status()
             if node.format == .json { return FileHandles.print(json) }
             for row in status.nodes {
-                FileHandles.print("\(row.id)  \(row.voter ? "voter  " : "joining")  peers \(row.peerAddress)  clients \(row.apiAddress)\n")
+                FileHandles.print(
+                    "\(row.id)  \(row.voter ? "voter  " : "joining")  peers \(row.peerAddress)  clients \(row.apiAddress)\n"
+                )
             }
         }
     }
@@ -71,16 +76,20 @@ extension ClusterCommands {
     /// This command exists because the container image has no other program that could print the file.
     struct Authority: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "authority", abstract: "Show the certificate of the cluster's authority, for clients to trust.",
+            commandName: "authority",
+            abstract: "Show the certificate of the cluster's authority, for clients to trust.",
             discussion: "Example:\n  conclave cluster authority --data-dir /var/lib/conclave > ca.pem")
         @Option(help: "Directory of a node on this machine. (or CONCLAVE_DATA_DIR)")
         var dataDir: String?
 
-        func run() throws { FileHandles.print(try TextFile.read(try DataDirectory(flag: dataDir).authorityCertificateFile)) }
+        func run() throws {
+            FileHandles.print(try TextFile.read(try DataDirectory(flag: dataDir).authorityCertificateFile))
+        }
     }
 
     struct Token: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "token", abstract: "Tokens that let a node join.", subcommands: [Create.self])
+        static let configuration = CommandConfiguration(
+            commandName: "token", abstract: "Tokens that let a node join.", subcommands: [Create.self])
 
         struct Create: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
@@ -96,7 +105,9 @@ extension ClusterCommands {
             var validFor = "1h"
 
             func run() async throws {
-                try node.show(tokenIn: try node.sendRequest(ClusterRequest.createToken(validSeconds: try DurationText.seconds(validFor))))
+                try node.show(
+                    tokenIn: try node.sendRequest(
+                        ClusterRequest.createToken(validSeconds: try DurationText.seconds(validFor))))
             }
         }
     }
@@ -111,9 +122,12 @@ extension ClusterCommands {
             let status = try node.status().status
             let members = status.nodes.filter { $0.role != "unreachable" }.map(\.peerAddress)
             let steps = Steps(
-                join: members, tokenCommand: "conclave cluster token create --data-dir \(try DataDirectory(flag: node.dataDir).path.shellQuoted)",
+                join: members,
+                tokenCommand:
+                    "conclave cluster token create --data-dir \(try DataDirectory(flag: node.dataDir).path.shellQuoted)",
                 serveCommand:
-                    "conclave serve --data-dir DIRECTORY --listen HOST:PORT --peer-listen HOST:PORT --join \(members.joined(separator: ","))")
+                    "conclave serve --data-dir DIRECTORY --listen HOST:PORT --peer-listen HOST:PORT --join \(members.joined(separator: ","))"
+            )
             if node.format == .json { return FileHandles.print(JSONText.line(steps)) }
             FileHandles.print(
                 """
@@ -170,7 +184,10 @@ extension ClusterCommands {
         func run() async throws {
             // Without this check, the steps below would remove the successor itself.
             guard id != successor else {
-                throw CommandFailure(description: "node \(id) cannot take its own place; name the lost node with --node, and the new one with --with")
+                throw CommandFailure(
+                    description:
+                        "node \(id) cannot take its own place; name the lost node with --node, and the new one with --with"
+                )
             }
             let deadline = ContinuousClock.now + Self.joinTimeout
             while let problem = try successorProblem() {
@@ -183,7 +200,9 @@ extension ClusterCommands {
 
         /// Returns why the successor cannot replace the node yet, or nil if it can.
         private func successorProblem() throws -> String? {
-            guard let row = try running.status().status.nodes.first(where: { $0.id == successor }), row.state == "active" else {
+            guard let row = try running.status().status.nodes.first(where: { $0.id == successor }),
+                row.state == "active"
+            else {
                 return "node \(successor) does not belong to the cluster; let it join first (conclave cluster add)"
             }
             return row.role == "unreachable" ? "node \(successor) does not answer; start it first" : nil
@@ -209,13 +228,17 @@ extension RunningNode {
     /// Removes a node, and prints warnings on standard error about any of its data that could not be saved.
     fileprivate func remove(node id: UInt64) throws {
         let answer = try sendRequest(ClusterRequest.removeNode(id))
-        for warning in (try? JSONText.value(RemovalReport.self, from: answer))?.warnings ?? [] { FileHandles.printToStandardError(warning) }
+        for warning in (try? JSONText.value(RemovalReport.self, from: answer))?.warnings ?? [] {
+            FileHandles.printToStandardError(warning)
+        }
     }
 }
 
 /// Parses and formats command-line durations, such as `30m` or `2d`.
 package enum DurationText {
-    private static let units: [(letter: Character, seconds: Int64)] = [("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1)]
+    private static let units: [(letter: Character, seconds: Int64)] = [
+        ("d", 86_400), ("h", 3_600), ("m", 60), ("s", 1),
+    ]
 
     /// Formats a duration in the largest unit that divides it evenly.
     package static func text(_ seconds: Int64) -> String {

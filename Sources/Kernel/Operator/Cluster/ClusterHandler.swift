@@ -45,14 +45,17 @@ struct ClusterHandler: Sendable {
         } catch ProposalFailure.unavailable {
             return Answer(error: "\(ProposalFailure.unavailable), or save what this node has with --local")
         }
-        return Answer(stream: { [member] stream in try member.sendSnapshot(isCancelled: { stream.isEnded }, to: { stream.send($0) }) })
+        return Answer(stream: { [member] stream in
+            try member.sendSnapshot(isCancelled: { stream.isEnded }, to: { stream.send($0) })
+        })
     }
 
     /// The response body is a ``RotateKeys/Accepted``. Before release 0.9 the session key is not replaced, and a
     /// request to end sessions is refused.
     private func rotateKeys(endsSessions: Bool) async throws -> Answer {
         let replacesSessionKey = endsSessions || member.node.board.featureLevel >= .v0_9
-        let outcome = try await member.change(.rekey(replacesSessionKey ? .requestWithSessionKey(endsSessions: endsSessions) : .request))
+        let outcome = try await member.change(
+            .rekey(replacesSessionKey ? .requestWithSessionKey(endsSessions: endsSessions) : .request))
         guard outcome == .done else { return Answer(error: "the key rotation cannot begin: \(outcome)") }
         return Answer(json: RotateKeys.Accepted(replacesSessionKey: replacesSessionKey))
     }
@@ -61,7 +64,9 @@ struct ClusterHandler: Sendable {
 
     private func createToken(validSeconds: Int64) async throws -> Answer {
         let expiresAt = try AdminHandler.tokenExpiry(validSeconds: validSeconds)
-        guard let record = try member.registry()?.cluster else { return Answer(error: "this node has not caught up with the cluster yet; try again") }
+        guard let record = try member.registry()?.cluster else {
+            return Answer(error: "this node has not caught up with the cluster yet; try again")
+        }
         let token = JoinToken.make(authority: try Certificate(pem: record.authorityPEM))
         let outcome = try await member.change(.cluster(.createJoinToken(hash: token.secretHash, expiresAt: expiresAt)))
         guard case .done = outcome else { return Answer(error: "the token cannot be made: \(Self.reason(outcome))") }
@@ -76,7 +81,10 @@ struct ClusterHandler: Sendable {
             return Answer(json: TrustedPods(try member.podTrust()))
         case .trust(let trust):
             guard trust.isDecodable else {
-                return Answer(error: "issuer, audience and service account of the token may have 2,048 bytes each, and the key set 128 KiB")
+                return Answer(
+                    error:
+                        "issuer, audience and service account of the token may have 2,048 bytes each, and the key set 128 KiB"
+                )
             }
             outcome = try await member.change(.pods(.trust(trust)))
         case .trustByFetchedKeys(_, let text, let file):
@@ -102,13 +110,17 @@ struct ClusterHandler: Sendable {
         if let refusal = try refusal(toRemove: id, by: view) { return Answer(error: refusal) }
         var report = RemovalReport()
         if view.others.contains(where: { $0.id == id.raw && $0.conflictIndex != nil }) {
-            report.warnings.append("Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them.")
+            report.warnings.append(
+                "Node \(id) has confirmed writes that the others lack. Keep its data directory until you have restored them."
+            )
         }
         for observer in observers { report.warnings += try await observer.prepareRemoval(of: id.raw) }
         // Check again: the observers may take many seconds, during which another node can fail or be removed.
         if let refusal = try refusal(toRemove: id, by: try await currentView()) { return Answer(error: refusal) }
         let outcome = try await member.change(.cluster(.removeNode(id)))
-        guard case .done = outcome else { return Answer(error: "node \(id) cannot be removed: \(Self.reason(outcome))") }
+        guard case .done = outcome else {
+            return Answer(error: "node \(id) cannot be removed: \(Self.reason(outcome))")
+        }
         // This node exits as soon as it has left the membership, and could then no longer respond.
         if id == member.node.id { return Answer(json: report) }
         for _ in 0..<300 {
@@ -135,7 +147,8 @@ struct ClusterHandler: Sendable {
         let failed = view.failedNodes(blockingRemovalOf: id, active: active, voters: voters)
         guard !failed.isEmpty else { return nil }
         let names = ClusterFindings.describeNodes(failed.map(\.raw))
-        return "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
+        return
+            "node \(id) is not removed: it answers, and the cluster would have no majority without it; first bring back or remove \(names)"
     }
 
     private static func reason(_ outcome: Outcome) -> String {

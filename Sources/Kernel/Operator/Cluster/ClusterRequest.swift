@@ -46,11 +46,13 @@ package enum ClusterRequest: AdminRequest {
         case .compact: AuditFields(.write, "CompactState")
         case .createToken(let seconds): AuditFields(.write, "CreateJoinToken", ["validSeconds": "\(seconds)"])
         case .pods(.trust(let trust)): AuditFields(.write, "TrustPods", ["issuer": trust.issuer])
-        case .pods(.trustByFetchedKeys(let issuer, _, _)): AuditFields(.write, "TrustPods", ["issuer": issuer, "keys": "fetched"])
+        case .pods(.trustByFetchedKeys(let issuer, _, _)):
+            AuditFields(.write, "TrustPods", ["issuer": issuer, "keys": "fetched"])
         case .pods(.distrust): AuditFields(.write, "DistrustPods")
         case .rotateKeys: AuditFields(.write, "RotateClusterKeys")
         case .rotateKeysAndEndSessions: AuditFields(.write, "RotateClusterKeys", ["endSessions": "true"])
-        case .rotateAuthority(let finishing): AuditFields(.write, finishing ? "FinishAuthorityRotation" : "BeginAuthorityRotation")
+        case .rotateAuthority(let finishing):
+            AuditFields(.write, finishing ? "FinishAuthorityRotation" : "BeginAuthorityRotation")
         case .removeNode(let id): AuditFields(.write, "RemoveNode", ["node": "\(id)"])
         case .transferLeadership(let id): AuditFields(.write, "TransferLeadership", ["node": id?.description])
         case .snapshot(let isLocal): AuditFields(.read, "SaveSnapshot", ["local": "\(isLocal)"])

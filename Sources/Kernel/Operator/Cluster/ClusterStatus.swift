@@ -75,7 +75,8 @@ extension ClusterStatus: Codable {
     private enum Member: String, CodingKey {
         // Spelled the way that the snake-case key strategies convert an abbreviation.
         case clusterID = "clusterId"
-        case region, node, leader, term, nodes, health, toleratedLosses, level, upgradeHeld, migrating, keys, authorityRotation
+        case region, node, leader, term, nodes, health, toleratedLosses, level, upgradeHeld, migrating, keys,
+            authorityRotation
     }
 
     private struct FlagName: CodingKey {

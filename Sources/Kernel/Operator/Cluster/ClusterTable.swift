@@ -9,20 +9,26 @@ enum ClusterTable {
         func number(_ value: (some BinaryInteger)?) -> String { value.map { "\($0)" } ?? "-" }
         let rows = status.nodes.map { row in
             [
-                "\(row.id)", row.peerAddress, row.apiAddress, role(row) + (row.state == "active" ? "" : " (\(row.state))"), number(row.term),
-                number(row.applied), number(row.lag), row.diskFreeBytes.map { "\($0 >> 20) MiB\(row.diskLow == true ? " LOW" : "")" } ?? "-",
+                "\(row.id)", row.peerAddress, row.apiAddress,
+                role(row) + (row.state == "active" ? "" : " (\(row.state))"), number(row.term),
+                number(row.applied), number(row.lag),
+                row.diskFreeBytes.map { "\($0 >> 20) MiB\(row.diskLow == true ? " LOW" : "")" } ?? "-",
                 number(row.certificateDays), row.version,
             ]
         }
         let leader = status.leader.map { "node \($0)" } ?? "none"
-        let table = TextTable.coloured(heads, rows) { row, column in colour(of: status.nodes[row], under: heads[column]) }
-        let health = ColouredText(status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
-        return "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(remarks(status, flags))"
+        let table = TextTable.coloured(heads, rows) { row, column in colour(of: status.nodes[row], under: heads[column])
+        }
+        let health = ColouredText(
+            status.health.rawValue, status.health == .healthy ? .good : status.health == .degraded ? .warning : .bad)
+        return
+            "\(table)\nCluster \(status.clusterID), region \(status.region): \(health). Leader: \(leader). \(remarks(status, flags))"
     }
 
     private static func colour(of row: ClusterStatus.Row, under head: String) -> ColouredText.Colour? {
         switch head {
-        case "ROLE": !row.isAnswering ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
+        case "ROLE":
+            !row.isAnswering ? .bad : row.leader != nil && row.voter && row.state == "active" ? .good : .warning
         case "DISK FREE": row.diskLow == true ? .bad : nil
         default: nil
         }
@@ -30,16 +36,21 @@ enum ClusterTable {
 
     private static func remarks(_ status: ClusterStatus, _ flags: [StatusFlag]) -> String {
         UpgradeReport(status).summary + "\n"
-            + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "") + auditNotices(status.nodes) + clockNotices(status.nodes)
-            + sealedNotices(status.nodes) + hungDiskNotices(status.nodes) + flagNotices(flags, status) + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
+            + faultToleranceNotice(status) + (status.keys?.progressMessage.map { $0 + "\n" } ?? "")
+            + auditNotices(status.nodes) + clockNotices(status.nodes)
+            + sealedNotices(status.nodes) + hungDiskNotices(status.nodes) + flagNotices(flags, status)
+            + (status.authorityRotation.map { $0.summary + "\n" } ?? "")
     }
 
     private static func sealedNotices(_ rows: [ClusterStatus.Row]) -> String {
-        rows.filter { $0.sealed == true }.map { "Node \($0.id) waits for its keys. Run 'conclave operator open' on its machine.\n" }.joined()
+        rows.filter { $0.sealed == true }.map {
+            "Node \($0.id) waits for its keys. Run 'conclave operator open' on its machine.\n"
+        }.joined()
     }
 
     private static func hungDiskNotices(_ rows: [ClusterStatus.Row]) -> String {
-        rows.filter { $0.diskHangs == true }.map { "The disk of node \($0.id) hangs, so the node serves no clients.\n" }.joined()
+        rows.filter { $0.diskHangs == true }.map { "The disk of node \($0.id) hangs, so the node serves no clients.\n" }
+            .joined()
     }
 
     private static func clockNotices(_ rows: [ClusterStatus.Row]) -> String {
@@ -47,7 +58,9 @@ enum ClusterTable {
             "The clock of node \($0.id) is more than five minutes from the majority's. The node takes no writes until you set it.\n"
         }
         let isDisputed = rows.contains { $0.clockVerdict == .disputed }
-        return wrong.joined() + (isDisputed ? "No majority of the nodes agrees on the time. Writes are refused until you set the clocks.\n" : "")
+        return wrong.joined()
+            + (isDisputed
+                ? "No majority of the nodes agrees on the time. Writes are refused until you set the clocks.\n" : "")
     }
 
     private static func flagNotices(_ flags: [StatusFlag], _ status: ClusterStatus) -> String {
@@ -60,7 +73,8 @@ enum ClusterTable {
         return rows.map { row in
             switch row.audit {
             case "failing": "Node \(row.id) cannot write its audit trail. Its log says why.\n"
-            case "off" where isAudited: "Node \(row.id) keeps no audit trail, and others do. 'conclave status' says what to do.\n"
+            case "off" where isAudited:
+                "Node \(row.id) keeps no audit trail, and others do. 'conclave status' says what to do.\n"
             default: ""
             }
         }.joined()

@@ -15,9 +15,15 @@ extension ClusterCommands {
                   conclave cluster upgrade --hold --data-dir /var/lib/conclave
                 """)
         @OptionGroup var node: RunningNode
-        @Flag(help: "Keep a rollback possible until --activate. Also works while this node is stopped, or runs the old release.")
+        @Flag(
+            help:
+                "Keep a rollback possible until --activate. Also works while this node is stopped, or runs the old release."
+        )
         var hold = false
-        @Flag(help: "End the hold, and wait until the upgrade is finished. If a node runs an older release, name it and exit with status 1.")
+        @Flag(
+            help:
+                "End the hold, and wait until the upgrade is finished. If a node runs an older release, name it and exit with status 1."
+        )
         var activate = false
 
         /// How long to wait for the level to rise, which happens shortly after the last node reports support for it.
@@ -66,7 +72,9 @@ extension ClusterCommands {
             var upgradeHold = try UpgradeHold.read(directory.upgradeHoldFile)
             upgradeHold.setHeld(hold)
             try upgradeHold.write(to: directory.upgradeHoldFile)
-            node.printSuccess("Noted. When this node starts with the new release, the upgrade is \(hold ? "held" : "not held any more").")
+            node.printSuccess(
+                "Noted. When this node starts with the new release, the upgrade is \(hold ? "held" : "not held any more")."
+            )
         }
     }
 }
@@ -86,7 +94,9 @@ struct UpgradeReport {
     private let isMigrating: Bool
 
     init(_ status: ClusterStatus) {
-        func known(_ row: ClusterStatus.Row) -> FeatureLevel { FeatureLevel(rawValue: row.levelMax ?? FeatureLevel.v0_1.rawValue) }
+        func known(_ row: ClusterStatus.Row) -> FeatureLevel {
+            FeatureLevel(rawValue: row.levelMax ?? FeatureLevel.v0_1.rawValue)
+        }
         let next = status.nodes.map(known).max() ?? .v0_1
         isLevelKnown = status.level != nil
         level = FeatureLevel(rawValue: status.level ?? FeatureLevel.v0_1.rawValue)
@@ -102,26 +112,36 @@ struct UpgradeReport {
 
     /// The sentence that `cluster status` prints below its table.
     var summary: String {
-        let outlook = level < targetLevel ? ", an upgrade is \(isHeld ? "held" : "under way")" : isHeld ? ", the next upgrade is held" : ""
+        let outlook =
+            level < targetLevel
+            ? ", an upgrade is \(isHeld ? "held" : "under way")" : isHeld ? ", the next upgrade is held" : ""
         return "Release \(name(level))\(outlook)\(isMigrating ? ", the stored data is still being migrated" : "")."
     }
 
     var text: String {
-        guard isLevelKnown else { return "This node runs the old release. Run this command on a node with the new release.\n" }
+        guard isLevelKnown else {
+            return "This node runs the old release. Run this command on a node with the new release.\n"
+        }
         guard level < targetLevel else {
             let move = isMigrating ? " The nodes are still migrating their data, and serve meanwhile." : ""
-            let outlook = isHeld ? "The next upgrade is held. To end the hold, run this command with --activate." : "There is nothing to do."
+            let outlook =
+                isHeld
+                ? "The next upgrade is held. To end the hold, run this command with --activate."
+                : "There is nothing to do."
             return "The cluster is at release \(name(level)), the newest that its nodes run.\(move) \(outlook)\n"
         }
         var lines = ["The cluster is at release \(name(level)). Every node can roll back to that release."]
         for row in outdatedNodes {
-            let reason = row.role == "unreachable" ? "does not answer." : "has release \(row.version): start it with release \(name(targetLevel))."
+            let reason =
+                row.role == "unreachable"
+                ? "does not answer." : "has release \(row.version): start it with release \(name(targetLevel))."
             lines.append("Node \(row.id) \(reason)")
         }
         lines.append(
             isHeld
                 ? "The upgrade to release \(name(targetLevel)) is held. To finish it when every node runs that release, run this command with --activate."
-                : "The upgrade finishes by itself when every node runs release \(name(targetLevel)). After that, no node can roll back.")
+                : "The upgrade finishes by itself when every node runs release \(name(targetLevel)). After that, no node can roll back."
+        )
         return lines.joined(separator: "\n") + "\n"
     }
 

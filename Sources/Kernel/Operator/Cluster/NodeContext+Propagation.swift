@@ -10,9 +10,14 @@ extension NodeContext {
         let index = member.node.applier.appliedIndex
         // A node that has just died still counts as responding for a few seconds.
         for _ in 0..<200 {
-            if try await member.refreshView().others.allSatisfy({ $0.integrity?.damage != nil || $0.visible ?? $0.applied >= index }) { return nil }
+            if try await member.refreshView().others.allSatisfy({
+                $0.integrity?.damage != nil || $0.visible ?? $0.applied >= index
+            }) {
+                return nil
+            }
             try await Task.sleep(for: .milliseconds(50))
         }
-        return "the cluster has done it, but a node that is behind has not heard of it yet; run the command again to see whether it has"
+        return
+            "the cluster has done it, but a node that is behind has not heard of it yet; run the command again to see whether it has"
     }
 }

@@ -21,24 +21,33 @@ extension NodeContext {
             let status = statuses[record.id.raw]
             let hash = status?.stateHashes.last
             return ClusterStatus.Row(
-                id: record.id.raw, peerAddress: record.peerAddress.description, apiAddress: record.apiAddress.description,
-                role: status.map(view.role) ?? "unreachable", leader: status?.leader, voter: voters.contains(record.id), term: status?.term,
+                id: record.id.raw, peerAddress: record.peerAddress.description,
+                apiAddress: record.apiAddress.description,
+                role: status.map(view.role) ?? "unreachable", leader: status?.leader, voter: voters.contains(record.id),
+                term: status?.term,
                 applied: status?.applied,
                 lag: status.flatMap(view.lag),
                 diskFreeBytes: status?.diskFreeByteCount, diskLow: status?.isDiskLow,
-                certificateDays: status.map { Int(($0.certificateNotAfter - now) / 86_400) }, version: status?.version ?? record.version,
+                certificateDays: status.map { Int(($0.certificateNotAfter - now) / 86_400) },
+                version: status?.version ?? record.version,
                 levelMax: status?.levelMax,
-                state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash, stateHashIndex: hash?.index, audit: status?.audit,
-                clock: view.clocks[record.id]?.verdict.rawValue, sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
-                diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex, verification: status?.integrity.map(NodeVerification.init))
+                state: record.state == .active ? "active" : "leaving", stateHash: hash?.hash,
+                stateHashIndex: hash?.index, audit: status?.audit,
+                clock: view.clocks[record.id]?.verdict.rawValue,
+                sealed: status == nil && view.links[record.id]?.isSealed == true ? true : nil,
+                diskHangs: status?.isDiskHanging, conflictIndex: status?.conflictIndex,
+                verification: status?.integrity.map(NodeVerification.init))
         }
         let health = Self.health(view, voters, rows)
         let keys = try KeysReport(member, store: store, view)
         return ClusterStatus(
-            clusterID: store.keyring.clusterID, region: registry?.cluster.region ?? "", node: own.id, leader: leader?.id, term: own.term,
-            nodes: rows, health: health == .healthy && keys.obstacle != nil ? .degraded : health, toleratedLosses: view.toleratedLosses(of: voters),
+            clusterID: store.keyring.clusterID, region: registry?.cluster.region ?? "", node: own.id,
+            leader: leader?.id, term: own.term,
+            nodes: rows, health: health == .healthy && keys.obstacle != nil ? .degraded : health,
+            toleratedLosses: view.toleratedLosses(of: voters),
             level: member.node.board.facts.membership.membership.featureLevel, upgradeHeld: own.upgradeHold?.isHeld,
-            migrating: try member.isMigrating(), keys: keys, authorityRotation: try member.authorityStep(by: view).map { AuthorityReport($0) },
+            migrating: try member.isMigrating(), keys: keys,
+            authorityRotation: try member.authorityStep(by: view).map { AuthorityReport($0) },
             flags: Dictionary(uniqueKeysWithValues: try flags.map { ($0.name, try $0.isSet(self)) }))
     }
 
@@ -46,8 +55,10 @@ extension NodeContext {
         guard view.hasMajority(of: voters) else { return .noQuorum }
         guard let leader = view.leader else { return .degraded }
         let areNodesHealthy = rows.allSatisfy { row in
-            row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active" && (row.certificateDays ?? 99) >= 3
-                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true && row.verification?.isSound != false
+            row.leader == leader.id && row.diskLow != true && row.voter && row.state == "active"
+                && (row.certificateDays ?? 99) >= 3
+                && row.audit != "failing" && row.clockVerdict?.isContradicted != true && row.diskHangs != true
+                && row.verification?.isSound != false
         }
         return areNodesHealthy && view.all.allSatisfy(view.hasCaughtUp) ? .healthy : .degraded
     }

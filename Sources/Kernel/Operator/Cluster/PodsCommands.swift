@@ -43,7 +43,9 @@ extension PodTrust {
     /// Verifies the token's signature, then trusts its issuer, audience and service account.
     init(like token: WebIdentityToken, of file: String, by keys: JSONWebKeySet) throws(CommandFailure) {
         let identity: WebIdentity
-        do { identity = try token.verify(by: keys, audiences: [token.audience]) } catch { throw Self.failure(error, of: file) }
+        do { identity = try token.verify(by: keys, audiences: [token.audience]) } catch {
+            throw Self.failure(error, of: file)
+        }
         guard identity.pod != nil else { throw Self.failure(.missingClaim("kubernetes.io"), of: file) }
         self.init(issuer: identity.issuer, audience: identity.audience, subject: identity.subject, keySet: keys.text)
     }
@@ -62,7 +64,8 @@ extension ClusterCommands {
     /// `conclave cluster pods`: lets Kubernetes pods join without an operator.
     struct Pods: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "pods", abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
+            commandName: "pods",
+            abstract: "Let pods join by the tokens of their service account, or show whose pods may.",
             subcommands: [Show.self, Trust.self, Distrust.self], defaultSubcommand: Show.self)
 
         struct Show: AsyncParsableCommand {
@@ -103,14 +106,24 @@ extension ClusterCommands {
                       kubectl get --raw /openid/v1/jwks | kubectl exec -i conclave-0 -- conclave cluster pods trust -
                     """)
             @OptionGroup var node: RunningNode
-            @Argument(help: "File with the key set (JWKS) of the Kubernetes cluster, or '-' for standard input. Nodes then use these keys alone.")
+            @Argument(
+                help:
+                    "File with the key set (JWKS) of the Kubernetes cluster, or '-' for standard input. Nodes then use these keys alone."
+            )
             var keys: String?
-            @Option(help: "File with a pod's token. Pods of the same service account may join. (or CONCLAVE_JOIN_IDENTITY_FILE)")
+            @Option(
+                help:
+                    "File with a pod's token. Pods of the same service account may join. (or CONCLAVE_JOIN_IDENTITY_FILE)"
+            )
             var identityFile: String?
 
             func run() async throws {
-                guard let file = identityFile ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "join-identity-file")) else {
-                    throw CommandFailure(description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
+                guard
+                    let file = identityFile
+                        ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "join-identity-file"))
+                else {
+                    throw CommandFailure(
+                        description: "no token of a pod: run this in a pod that is a node, or give --identity-file")
                 }
                 let text = try PrivateFile.readText(file).revealed
                 let keySet = try keys.map { try JSONWebKeySet.read($0) }
@@ -121,7 +134,8 @@ extension ClusterCommands {
                     _ = try node.sendRequest(ClusterRequest.pods(.trust(trust)))
                     subject = trust.subject
                 } else {
-                    let answer = try node.sendRequest(ClusterRequest.pods(.trustByFetchedKeys(issuer: token.issuer, token: text, file: file)))
+                    let answer = try node.sendRequest(
+                        ClusterRequest.pods(.trustByFetchedKeys(issuer: token.issuer, token: text, file: file)))
                     subject = try JSONText.value(TrustedPods.self, from: answer).serviceAccount ?? ""
                 }
                 node.printSuccess("Pods of \(subject) can join.")
@@ -130,7 +144,8 @@ extension ClusterCommands {
 
         struct Distrust: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                commandName: "distrust", abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
+                commandName: "distrust",
+                abstract: "Stop letting pods join by their tokens. Pods that have joined stay.",
                 discussion: "Example:\n  conclave cluster pods distrust --data-dir /var/lib/conclave")
             @OptionGroup var node: RunningNode
 

@@ -25,5 +25,7 @@ package enum AWSCommand {
         advice.replacing(endpointOption, with: "--endpoint-url \(endpoint.asShellWord)")
     }
 
-    private static func text(_ words: [String]) -> String { (["aws"] + words.map(\.asShellWord) + [endpointOption]).joined(separator: " ") }
+    private static func text(_ words: [String]) -> String {
+        (["aws"] + words.map(\.asShellWord) + [endpointOption]).joined(separator: " ")
+    }
 }

@@ -13,16 +13,21 @@ struct ClusterFindings {
     private let expectedIndex: UInt64
 
     /// - Parameter expectedIndex: A node that has not applied this log entry counts as lagging.
-    init(_ status: ClusterStatus, expectedIndex: UInt64 = 0) { 
-    self.status = status
-    self.expectedIndex = expectedIndex }
+    init(_ status: ClusterStatus, expectedIndex: UInt64 = 0) {
+        self.status = status
+        self.expectedIndex = expectedIndex
+    }
 
-    var all: [Finding] { immediateFindings + status.nodes.flatMap(findings) + [clockFinding, keyRotationFinding, authorityRotationFinding].compactMap { $0 } }
+    var all: [Finding] {
+        immediateFindings + status.nodes.flatMap(findings)
+            + [clockFinding, keyRotationFinding, authorityRotationFinding].compactMap { $0 }
+    }
 
     /// The findings which mean that the cluster's condition is not fully known. `conclave status` shows them without
     /// waiting for their grace period.
     var immediateFindings: [Finding] {
-        ([quorumFinding, upgradeFinding] + status.nodes.map(unreachableFinding) + status.nodes.map(logConflictFinding)).compactMap { $0 } + Self.stateFindings(status.nodes)
+        ([quorumFinding, upgradeFinding] + status.nodes.map(unreachableFinding) + status.nodes.map(logConflictFinding))
+            .compactMap { $0 } + Self.stateFindings(status.nodes)
     }
 
     private var quorumFinding: Finding? {
@@ -34,35 +39,45 @@ struct ClusterFindings {
             let reached = voters.count { $0.isAnswering && $0.isInConsensus }
             return Finding(
                 "no-majority", .critical,
-                text: "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
-                advice: "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
-                    + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help", grace: Self.grace)
+                text:
+                    "Node \(status.node) reaches \(reached) of \(voters.count) voting nodes, so it refuses reads and writes.",
+                advice:
+                    "Start the other nodes, or repair the network. If their addresses have changed, restart this node with their new peer "
+                    + "addresses: --join HOST:PORT,HOST:PORT. If they are lost for good: conclave cluster recover --help",
+                grace: Self.grace)
         }
         if status.leader == nil, followers.isEmpty {
             return Finding(
-                "no-leader", .critical, text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
-                advice: "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
+                "no-leader", .critical,
+                text: "A majority of the nodes answers, but no node leads, so reads and writes are refused.",
+                advice:
+                    "Fix the findings on disks and clocks, and check that every node reaches every other. The nodes then elect a leader.",
                 grace: Self.grace)
         }
         guard status.toleratedLosses == 0 else { return nil }
         return Finding(
             "no-spare-node", .advice,
-            text: voters.count == 1 ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
+            text: voters.count == 1
+                ? "The cluster has only one node." : "The cluster stops serving if it loses one more node.",
             advice: !voters.allSatisfy(\.isAnswering)
                 ? "Bring back the nodes that do not answer."
-                : voters.allSatisfy(\.isInConsensus) ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
+                : voters.allSatisfy(\.isInConsensus)
+                    ? "conclave cluster add --data-dir DIRECTORY" : "Fix the other findings on nodes.")
     }
 
     private func unreachableFinding(_ row: ClusterStatus.Row) -> Finding? {
         guard !row.isAnswering, row.state == "active" else { return nil }
         if row.sealed == true {
             return Finding(
-                "node-sealed", .warning, subject: "node \(row.id)", text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
+                "node-sealed", .warning, subject: "node \(row.id)",
+                text: "Node \(row.id) (\(row.peerAddress)) waits for its keys.",
                 advice: "conclave operator open --data-dir ITS_DIRECTORY", grace: Self.grace)
         }
         return Finding(
-            "node-unreachable", .warning, subject: "node \(row.id)", text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
-            advice: "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
+            "node-unreachable", .warning, subject: "node \(row.id)",
+            text: "Node \(row.id) (\(row.peerAddress)) does not answer node \(status.node).",
+            advice:
+                "Start it, or check its disk and network. If it is lost: conclave cluster remove --node \(row.id) --data-dir DIRECTORY",
             grace: Self.grace)
     }
 
@@ -75,7 +90,8 @@ struct ClusterFindings {
                 + "Then replace the node."
         return Finding(
             "log-conflict", .critical, subject: "node \(row.id)",
-            text: "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
+            text:
+                "Node \(row.id) (\(row.peerAddress)) has confirmed writes, from log entry \(index) on, that the leader lacks. "
                 + "This happens when a data directory is put back from an older copy. The node stays out of the cluster.",
             advice: "Keep the data directory of node \(row.id), and save those writes: "
                 + "conclave operator snapshot save FILE --local --data-dir ITS_DIRECTORY. \(next)")
@@ -83,35 +99,43 @@ struct ClusterFindings {
 
     private func findings(of row: ClusterStatus.Row) -> [Finding] {
         var found: [Finding] = []
-        func add(_ code: String, _ severity: Finding.Severity, _ text: String, advice: String, grace: Swift.Duration = .zero) {
+        func add(
+            _ code: String, _ severity: Finding.Severity, _ text: String, advice: String, grace: Swift.Duration = .zero
+        ) {
             found.append(Finding(code, severity, subject: "node \(row.id)", text: text, advice: advice, grace: grace))
         }
         guard row.state == "active" else {
             add(
-                "node-leaving", .warning, "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
+                "node-leaving", .warning,
+                "Node \(row.id) is removed, but counts as a voter until enough of the other nodes answer.",
                 advice: "Start the nodes that do not answer, or remove those that are lost.", grace: .seconds(15))
             return found
         }
         if let applied = row.applied, applied < expectedIndex, row.isInConsensus {
             add(
-                "node-lagging", .warning, "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
-                advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.", grace: .seconds(4))
+                "node-lagging", .warning,
+                "Node \(row.id) is more than \(CommitHistory.lagMax.components.seconds) seconds behind the leader.",
+                advice: "Check its disk and its network. A node that has just joined or returned catches up by itself.",
+                grace: .seconds(4))
         }
         if row.diskLow == true {
             add(
-                "disk-low", .critical, "Node \(row.id) has less free disk space than reserve-free-bytes, so all nodes refuse writes.",
+                "disk-low", .critical,
+                "Node \(row.id) has less free disk space than reserve-free-bytes, so all nodes refuse writes.",
                 advice: "Free some space on node \(row.id). Writes then resume by themselves.")
         }
         if row.clockVerdict == .wrong {
             add(
-                "clock-wrong", .critical, "The clock of node \(row.id) is more than five minutes from the majority's, so the node takes no writes.",
+                "clock-wrong", .critical,
+                "The clock of node \(row.id) is more than five minutes from the majority's, so the node takes no writes.",
                 advice: "Set the clock of node \(row.id), for example with: chronyc makestep")
         }
         if let days = row.certificateDays, days < Self.certificateDaysMin {
             add(
                 "node-certificate-expiring", .critical,
                 "Node \(row.id) has not renewed the certificate that it shows to other nodes. Less than \(Self.certificateDaysMin) days are left.",
-                advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.", grace: .seconds(4))
+                advice: "Fix the cause that the log of node \(row.id) names. The node then renews the certificate.",
+                grace: .seconds(4))
         }
         return found
     }
@@ -127,12 +151,16 @@ struct ClusterFindings {
         guard let keys = status.keys else { return nil }
         if let obstacle = keys.obstacle {
             return Finding(
-                "key-rotation-stuck", .warning, text: "The key rotation has stopped, and the old keys stay: \(obstacle) cannot be decrypted.",
-                advice: "Delete what is damaged, or replace the node that reports it. Then run: conclave operator rotate-keys --data-dir DIRECTORY")
+                "key-rotation-stuck", .warning,
+                text: "The key rotation has stopped, and the old keys stay: \(obstacle) cannot be decrypted.",
+                advice:
+                    "Delete what is damaged, or replace the node that reports it. Then run: conclave operator rotate-keys --data-dir DIRECTORY"
+            )
         }
         guard let absent = describeUnreachable(among: keys.waitingFor) else { return nil }
         return Finding(
-            "key-rotation-stuck", .warning, text: "The key rotation waits for \(absent), and the old keys stay until it ends.",
+            "key-rotation-stuck", .warning,
+            text: "The key rotation waits for \(absent), and the old keys stay until it ends.",
             advice: "Start or remove \(absent).", grace: Self.grace)
     }
 
@@ -140,10 +168,12 @@ struct ClusterFindings {
         guard let rotation = status.authorityRotation else { return nil }
         if describeUnreachable(among: rotation.waitingForNodes) != nil || !rotation.waitingForRegions.isEmpty {
             let regions = rotation.waitingForRegions.map { "region \($0)" }
-            let awaited = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(separator: ", ")
+            let awaited = ([describeUnreachable(among: rotation.waitingForNodes)].compactMap { $0 } + regions).joined(
+                separator: ", ")
             return Finding(
                 "authority-rotation-stuck", .warning, text: "The rotation of the authority waits for \(awaited).",
-                advice: "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
+                advice:
+                    "Start or remove a node that is down. A region must be reachable, not paused, and on release 0.9.0 or later.",
                 grace: .seconds(15))
         }
         guard rotation.phase == .trusting, !rotation.isWaiting else { return nil }
@@ -155,18 +185,28 @@ struct ClusterFindings {
 
     private var upgradeFinding: Finding? {
         let activate = "conclave cluster upgrade --activate --data-dir DIRECTORY"
-        let releases = Dictionary(grouping: status.nodes, by: \.version).sorted { FeatureLevel.isVersion($0.key, before: $1.key) }
-        let releaseList = releases.map { "\($0.key) on \(Self.describeNodes($0.value.map(\.id)))" }.joined(separator: "; ")
+        let releases = Dictionary(grouping: status.nodes, by: \.version).sorted {
+            FeatureLevel.isVersion($0.key, before: $1.key)
+        }
+        let releaseList = releases.map { "\($0.key) on \(Self.describeNodes($0.value.map(\.id)))" }.joined(
+            separator: "; ")
         let isHeld = status.upgradeHeld == true
         guard UpgradeReport(status).isComplete else {
-            let effect = "Until the upgrade is finished, its new features are off, and each node shows only the findings that it sees itself."
+            let effect =
+                "Until the upgrade is finished, its new features are off, and each node shows only the findings that it sees itself."
             return Finding(
-                isHeld ? "upgrade-held" : "upgrade-unfinished", .warning, text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
+                isHeld ? "upgrade-held" : "upgrade-unfinished", .warning,
+                text: "\(isHeld ? "The upgrade is held. " : "")Releases: \(releaseList). \(effect)",
                 advice: isHeld ? activate : "Start every node with the new release.", grace: Self.grace)
         }
-        if isHeld { return Finding("upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.", advice: activate) }
+        if isHeld {
+            return Finding(
+                "upgrade-held", .advice, text: "The next upgrade is held, and will wait for you.", advice: activate)
+        }
         guard releases.count > 1 else { return nil }
-        return Finding("upgrade-unfinished", .advice, text: "Releases: \(releaseList).", advice: "Start every node with the new release.")
+        return Finding(
+            "upgrade-unfinished", .advice, text: "Releases: \(releaseList).",
+            advice: "Start every node with the new release.")
     }
 
     /// Describes which of the given nodes are unreachable, such as "nodes 2, 3"; nil if all respond.
@@ -175,7 +215,9 @@ struct ClusterFindings {
         return absent.isEmpty ? nil : Self.describeNodes(absent)
     }
 
-    static func describeNodes(_ ids: [UInt64]) -> String { (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ") }
+    static func describeNodes(_ ids: [UInt64]) -> String {
+        (ids.count == 1 ? "node " : "nodes ") + ids.map { "\($0)" }.joined(separator: ", ")
+    }
 }
 
 extension ClusterStatus.Row {

@@ -16,7 +16,9 @@ extension Finding {
     /// gets its count.
     static let listedTotalMax = 200
 
-    var identity: Identity { Identity(code: code, subject: subject, owner: owner, overflowSeverity: isRest ? severity : nil) }
+    var identity: Identity {
+        Identity(code: code, subject: subject, owner: owner, overflowSeverity: isRest ? severity : nil)
+    }
 }
 
 /// Groups the findings that one overflow finding may count.
@@ -93,8 +95,10 @@ extension Finding: Codable {
         let resource: String? = if case .resource(_, let arn) = owner { arn } else { nil }
         func formatted(_ time: Timestamp) -> String { UTCTime(millisecondsSince1970: time.millisecondsSince1970).text }
         try JSONForm(
-            code: code, severity: severity, subject: subject, since: since.map(formatted), expires: expires.map(formatted),
-            text: text, advice: advice, account: owner.account?.description, secret: secret, resource: resource, count: isRest ? count : nil
+            code: code, severity: severity, subject: subject, since: since.map(formatted),
+            expires: expires.map(formatted),
+            text: text, advice: advice, account: owner.account?.description, secret: secret, resource: resource,
+            count: isRest ? count : nil
         ).encode(to: encoder)
     }
 
@@ -102,7 +106,9 @@ extension Finding: Codable {
         let members = try JSONForm(from: decoder)
         let account = members.account.flatMap { AccountID($0) }
         let owner = account.map { account in
-            members.secret.map { Owner.secret(account, arn: $0) } ?? members.resource.map { .resource(account, arn: $0) } ?? .account(account)
+            members.secret.map { Owner.secret(account, arn: $0) } ?? members.resource.map {
+                .resource(account, arn: $0)
+            } ?? .account(account)
         }
         func time(_ text: String) throws -> Timestamp {
             let date = try Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse(text)
@@ -112,7 +118,8 @@ extension Finding: Codable {
         // unreadable.
         let expires = members.expires.flatMap { try? time($0) }
         self.init(
-            members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text, advice: members.advice,
+            members.code, members.severity, subject: members.subject, owner: owner ?? .cluster, text: members.text,
+            advice: members.advice,
             since: try members.since.map(time), expires: expires)
         count = members.count ?? 1
         isRest = members.count != nil

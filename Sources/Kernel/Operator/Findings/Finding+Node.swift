@@ -13,27 +13,34 @@ extension Finding {
     static func diskSlow(on node: UInt64) -> Finding {
         Finding(
             "disk-slow", .warning, subject: "node \(node)",
-            text: "Within the last minute, at least five writes to the disk of node \(node) took more than a second each. Its clients wait for them.",
+            text:
+                "Within the last minute, at least five writes to the disk of node \(node) took more than a second each. Its clients wait for them.",
             advice: "Check the disk of node \(node), and what else writes to it, for example with: iostat -x 1")
     }
 
     static func nodeStarting(_ node: UInt64) -> Finding {
         Finding(
-            "node-starting", .warning, subject: "node \(node)", text: "Node \(node) does not serve clients yet, and has not checked anything.",
-            advice: "Wait until it has caught up. If it does not, check that the leader can reach its peer address.", grace: .seconds(15))
+            "node-starting", .warning, subject: "node \(node)",
+            text: "Node \(node) does not serve clients yet, and has not checked anything.",
+            advice: "Wait until it has caught up. If it does not, check that the leader can reach its peer address.",
+            grace: .seconds(15))
     }
 
-    static func checkFailed(_ check: String, on node: UInt64, reason: String, grace: Swift.Duration = .zero) -> Finding {
+    static func checkFailed(_ check: String, on node: UInt64, reason: String, grace: Swift.Duration = .zero) -> Finding
+    {
         Finding(
             "check-failed", .warning, subject: "\(check) on node \(node)",
-            text: "Node \(node) cannot run its check '\(check)', so findings may be missing or out of date: \(reason.prefix(300)).",
-            advice: "Read the log of node \(node), and check its disk. If the cause is not there, restart the node.", grace: grace)
+            text:
+                "Node \(node) cannot run its check '\(check)', so findings may be missing or out of date: \(reason.prefix(300)).",
+            advice: "Read the log of node \(node), and check its disk. If the cause is not there, restart the node.",
+            grace: grace)
     }
 
     /// Uses the subject "this node", since a sealed node knows neither its ID nor the other nodes.
     package static func localNodeSealed(since: Timestamp) -> Finding {
         Finding(
-            "node-sealed", .warning, subject: "this node", text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
+            "node-sealed", .warning, subject: "this node",
+            text: "This node waits for its keys. It serves nobody, and cannot ask the other nodes.",
             advice: "conclave operator open --data-dir DIRECTORY", since: since, grace: ClusterFindings.grace)
     }
 }
@@ -54,8 +61,10 @@ extension ServedCertificate {
         return [
             Finding(
                 "api-certificate-expiring", hasEnded ? .critical : .warning, subject: "node \(node)",
-                text: "The certificate that node \(node) shows to clients \(hasEnded ? "expired" : "expires") at \(end).",
-                advice: "If the certificate is your own, replace its files. Then send SIGHUP to node \(node): systemctl reload conclave",
+                text:
+                    "The certificate that node \(node) shows to clients \(hasEnded ? "expired" : "expires") at \(end).",
+                advice:
+                    "If the certificate is your own, replace its files. Then send SIGHUP to node \(node): systemctl reload conclave",
                 since: Timestamp(millisecondsSince1970: warnedFrom * 1_000))
         ]
     }

@@ -47,9 +47,9 @@ package struct Finding: Hashable, Sendable {
     package let owner: Owner
     /// Describes the problem and its consequences, in whole sentences.
     package let text: String
-    /// The command that fixes it, or a sentence if no command does. `conclave status` replaces `DIRECTORY` in `--data-dir DIRECTORY` with the
-    /// directory that it was given. A command that must run on one particular node says `--data-dir ITS_DIRECTORY`. ``AWSCommand`` writes
-    /// the commands of the AWS CLI.
+    /// The command that fixes it, or a sentence if no command does. `conclave status` replaces `DIRECTORY` in
+    /// `--data-dir DIRECTORY` with the directory that it was given. A command that must run on one particular node says
+    /// `--data-dir ITS_DIRECTORY`. ``AWSCommand`` writes the commands of the AWS CLI.
     package internal(set) var advice: String
     /// When the finding began. If the capability leaves it nil, the node fills in the time when it first saw the
     /// finding.
@@ -66,7 +66,8 @@ package struct Finding: Hashable, Sendable {
     let isConfidential: Bool
 
     package init(
-        _ code: String, _ severity: Severity, subject: String = "cluster", owner: Owner = .cluster, text: String, advice: String,
+        _ code: String, _ severity: Severity, subject: String = "cluster", owner: Owner = .cluster, text: String,
+        advice: String,
         since: Timestamp? = nil, expires: Timestamp? = nil, grace: Swift.Duration = .zero, isConfidential: Bool = false
     ) {
         self.code = code
@@ -90,8 +91,10 @@ package struct Finding: Hashable, Sendable {
     package func overflow(_ count: Int) -> Finding {
         let account = owner.account
         var rest = Finding(
-            code, severity, subject: account.map { "others in account \($0)" } ?? "others", owner: account.map(Owner.account) ?? .cluster,
-            text: "\(count) more of this kind \(count == 1 ? "is" : "are") not listed.", advice: "Fix those that are listed, and look again.",
+            code, severity, subject: account.map { "others in account \($0)" } ?? "others",
+            owner: account.map(Owner.account) ?? .cluster,
+            text: "\(count) more of this kind \(count == 1 ? "is" : "are") not listed.",
+            advice: "Fix those that are listed, and look again.",
             since: isConfidential ? nil : since, grace: grace, isConfidential: isConfidential)
         rest.count = count
         rest.isRest = true

@@ -55,10 +55,14 @@ package final class FindingMonitor: Sendable {
         let kernel = [
             Check(name: "Nodes") { try await node.clusterFindings(commitHistory) },
             Check(name: "State") { try await node.stateFindings() },
-            Check(name: "Throttling") { try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled) },
+            Check(name: "Throttling") {
+                try node.services().admission.throttledCallers.persistentlyThrottled().map(Finding.throttled)
+            },
             Check(name: "Certificate") { certificate.findings(of: probe.id, at: probe.now()) },
         ]
-        let others = capabilities.map { capability in Check(name: Self.name(of: capability)) { try await capability.findings() } }
+        let others = capabilities.map { capability in
+            Check(name: Self.name(of: capability)) { try await capability.findings() }
+        }
         self.init(probe, checks: kernel + others, registry: node.findings, checkTimeout: .seconds(10))
     }
 
@@ -82,7 +86,9 @@ package final class FindingMonitor: Sendable {
         progress.withLock { $0.isClosed = true }
         timer.close()
         thread.withLock { $0.take() }?.join()
-        for _ in 0..<100 where progress.withLock({ !$0.runningSince.isEmpty }) { try? await Task.sleep(for: .milliseconds(10)) }
+        for _ in 0..<100 where progress.withLock({ !$0.runningSince.isEmpty }) {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
     }
 
     private func beginRound() {
@@ -113,13 +119,17 @@ package final class FindingMonitor: Sendable {
             progress.withLock { _ = $0.succeeded.insert(check.name) }
             recordOutcome(check, failure: nil, grace: .zero)
         } catch {
-            recordOutcome(check, failure: "\(error)", grace: progress.withLock { $0.succeeded.contains(check.name) } ? checkTimeout : .zero)
+            recordOutcome(
+                check, failure: "\(error)",
+                grace: progress.withLock { $0.succeeded.contains(check.name) } ? checkTimeout : .zero)
         }
         progress.withLock { $0.runningSince[check.name] = nil }
     }
 
     private func recordOutcome(_ check: Check, failure: String?, grace: Swift.Duration) {
-        publish(failure.map { [.checkFailed(check.name, on: node.id, reason: $0, grace: grace)] } ?? [], by: "check of \(check.name)")
+        publish(
+            failure.map { [.checkFailed(check.name, on: node.id, reason: $0, grace: grace)] } ?? [],
+            by: "check of \(check.name)")
         let reportedCount = progress.withLock { progress in
             progress.reported.insert(check.name)
             return progress.reported.count
@@ -142,7 +152,9 @@ package final class FindingMonitor: Sendable {
 extension NodeContext {
     fileprivate func clusterFindings(_ commits: CommitHistory) async throws -> [Finding] {
         let view = if let view = member.lastView { view } else { try await member.refreshView() }
-        return ClusterFindings(try status(by: view), expectedIndex: commits.expectedIndex(recording: view.leader?.commit, at: .now)).all
+        return ClusterFindings(
+            try status(by: view), expectedIndex: commits.expectedIndex(recording: view.leader?.commit, at: .now)
+        ).all
     }
 }
 

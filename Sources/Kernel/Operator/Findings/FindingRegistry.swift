@@ -21,7 +21,9 @@ package final class FindingRegistry: Sendable {
 
     /// Replaces the previous findings of a check.
     package func update(_ found: [Finding], by check: String, at time: Timestamp) {
-        for change in trackers.withLock({ $0[check, default: FindingTracker(graceMax: graceMax)].update(found, at: .now, time: time) }) { log(change) }
+        for change in trackers.withLock({
+            $0[check, default: FindingTracker(graceMax: graceMax)].update(found, at: .now, time: time)
+        }) { log(change) }
     }
 
     /// Whether every check has finished its first round. Until then, an empty list does not mean that all is well.
@@ -32,7 +34,9 @@ package final class FindingRegistry: Sendable {
 
     var shown: [Finding] { trackers.withLock { $0.values.map(\.shown) }.flatMap { $0 } }
 
-    func firstSeenTime(of finding: Finding) -> Timestamp? { trackers.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() } }
+    func firstSeenTime(of finding: Finding) -> Timestamp? {
+        trackers.withLock { $0.values.compactMap { $0.firstSeenTime(of: finding) }.min() }
+    }
 
     /// The findings as sent to other nodes: a JSON array, or `null` until the list is complete.
     package var encoded: ByteBuffer {
@@ -44,7 +48,8 @@ package final class FindingRegistry: Sendable {
         let counts = Dictionary(shown.map { ([$0.code, $0.severity.rawValue], $0.count) }, uniquingKeysWith: +)
             .sorted { $0.key.lexicographicallyPrecedes($1.key) }
         page.add(
-            "conclave_findings", .gauge, "What needs attention, as this node sees it; 'conclave status' shows the details.",
+            "conclave_findings", .gauge,
+            "What needs attention, as this node sees it; 'conclave status' shows the details.",
             counts.map { (labels: [("code", $0.key[0]), ("severity", $0.key[1])], value: $0.value) })
     }
 
@@ -55,9 +60,10 @@ package final class FindingRegistry: Sendable {
             metadata["count"] = "\(change.kind == .ends ? 0 : finding.count)"
         } else {
             metadata["subject"] = "\(finding.subject)"
-            if change.kind == .begins { 
-            metadata["text"] = "\(finding.text)"
-            metadata["advice"] = "\(finding.advice)" }
+            if change.kind == .begins {
+                metadata["text"] = "\(finding.text)"
+                metadata["advice"] = "\(finding.advice)"
+            }
         }
         let level: Logger.Level =
             switch finding.severity {

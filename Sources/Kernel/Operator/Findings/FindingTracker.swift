@@ -41,7 +41,9 @@ struct FindingTracker: Sendable {
         let before = shown
         let now = ObservationTime(instant: instant, time: time)
         firstSeen = Dictionary(found.map { ($0.identity, firstSeen[$0.identity] ?? now) }) { first, _ in first }
-        shown = found.filter { instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace) }.map { finding in
+        shown = found.filter {
+            instant - (firstSeen[$0.identity] ?? now).instant >= min($0.grace, graceMax ?? $0.grace)
+        }.map { finding in
             var finding = finding
             finding.since = finding.since ?? firstSeenTime(of: finding)
             return finding
@@ -53,7 +55,9 @@ struct FindingTracker: Sendable {
     func firstSeenTime(of finding: Finding) -> Timestamp? { firstSeen[finding.identity]?.time }
 
     private static func groupedForLog(_ findings: [Finding]) -> [LogKey: Finding] {
-        let keys = findings.map { LogKey(code: $0.code, severity: $0.severity, identity: $0.isConfidential ? nil : $0.identity) }
+        let keys = findings.map {
+            LogKey(code: $0.code, severity: $0.severity, identity: $0.isConfidential ? nil : $0.identity)
+        }
         return Dictionary(zip(keys, findings)) { first, other in
             var sum = first
             sum.count += other.count
@@ -66,7 +70,8 @@ struct FindingTracker: Sendable {
         return ended
             + new.compactMap { key, finding in
                 guard let former = old[key] else { return Change(kind: .begins, finding: finding) }
-                return finding.isConfidential && finding.count != former.count ? Change(kind: .countChanges, finding: finding) : nil
+                return finding.isConfidential && finding.count != former.count
+                    ? Change(kind: .countChanges, finding: finding) : nil
             }
     }
 }

@@ -21,7 +21,8 @@ struct GetStatus: AdminQuery {
         let seesNodes = viewer.isAllowed(anyOf: ["conclave:GetClusterStatus", "conclave:DescribeCluster"])
         let candidates = report.findings.filter { finding in
             guard let account = finding.owner.account else {
-                return viewer.seesCluster || Self.outageCodes.contains(finding.code) || seesNodes && Self.nodeFaultCodes.contains(finding.code)
+                return viewer.seesCluster || Self.outageCodes.contains(finding.code)
+                    || seesNodes && Self.nodeFaultCodes.contains(finding.code)
             }
             return viewer.sees(account)
         }
@@ -32,12 +33,20 @@ struct GetStatus: AdminQuery {
         for source in try node.services().state.components(of: (any ResourceFindingSource).self) {
             guard let call = viewer.call else { break }
             let account = call.account
-            func isFromSource(_ finding: Finding) -> Bool { finding.owner.account == account && source.codes.contains(finding.code) }
+            func isFromSource(_ finding: Finding) -> Bool {
+                finding.owner.account == account && source.codes.contains(finding.code)
+            }
             let listed = candidates.filter(isFromSource)
             guard listed.contains(where: \.isRest) else { continue }
-            if visible.count(where: isFromSource) == listed.count, viewer.mayDescribeAll(like: listed.compactMap(\.owner.arn)) { continue }
+            if visible.count(where: isFromSource) == listed.count,
+                viewer.mayDescribeAll(like: listed.compactMap(\.owner.arn))
+            {
+                continue
+            }
             let (own, allCount) = try await call.withTurn(of: .scan) {
-                let all = try await runBlocking { try source.findings(of: account) }.filter { isFromSource($0) && !$0.isRest }
+                let all = try await runBlocking { try source.findings(of: account) }.filter {
+                    isFromSource($0) && !$0.isRest
+                }
                 return (await Self.describable(all, by: viewer), all.count)
             }
             visible = visible.filter { !isFromSource($0) } + own.merged.truncated

@@ -41,11 +41,16 @@ extension NodeContext {
 
     /// - Returns: In `shown`, the findings that the nodes report. In `unshown`, the reasons why that list may be
     ///   incomplete, which no grace period may hide.
-    private func gatherFindings() async throws -> (summary: StatusReport.Summary?, shown: [Finding], unshown: [Finding]) {
+    private func gatherFindings() async throws -> (summary: StatusReport.Summary?, shown: [Finding], unshown: [Finding])
+    {
         let own = member.node.id.raw
         guard findings.isComplete else { return (nil, findings.shown, [.nodeStarting(own)]) }
-        guard let (seen, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() }) else {
-            return (nil, findings.shown, [.checkFailed("Nodes", on: own, reason: "its links to the other nodes do not respond")])
+        guard let (seen, answers) = await Self.withTimeout(Self.eventLoopTimeout, { try await self.queryNodes() })
+        else {
+            return (
+                nil, findings.shown,
+                [.checkFailed("Nodes", on: own, reason: "its links to the other nodes do not respond")]
+            )
         }
         var view = seen
         var shown: [Finding] = findings.shown
@@ -75,7 +80,9 @@ extension NodeContext {
 
     /// Returns nil if the work fails or exceeds the limit. The work is abandoned, not cancelled: an event loop that is
     /// blocked on its disk cannot fire its own timeouts.
-    private static func withTimeout<Value: Sendable>(_ limit: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value) async -> Value? {
+    private static func withTimeout<Value: Sendable>(
+        _ limit: Swift.Duration, _ work: @escaping @Sendable () async throws -> Value
+    ) async -> Value? {
         let (results, continuation) = AsyncStream.makeStream(of: Value?.self)
         Task { continuation.yield(try? await work()) }
         let timer = Task {

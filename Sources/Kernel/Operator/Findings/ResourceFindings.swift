@@ -15,9 +15,10 @@ package final class ResourceFindings<Owner>: ResourceFindingSource {
     let codes: Set<String>
     private let list: @Sendable (FindingScope) throws -> [Finding]
 
-    package init(codes: Set<String>, _ list: @escaping @Sendable (FindingScope) throws -> [Finding]) { 
-    self.codes = codes
-    self.list = list }
+    package init(codes: Set<String>, _ list: @escaping @Sendable (FindingScope) throws -> [Finding]) {
+        self.codes = codes
+        self.list = list
+    }
 
     func findings(of account: AccountID) throws -> [Finding] { try list(FindingScope(account: account)) }
 

@@ -29,14 +29,20 @@ package struct StatusCommand: AsyncParsableCommand {
             throw ValidationError(usageError.description)
         }
         let report = try await fetchReport(transport)
-        if options.format == .json { FileHandles.print(JSONText.line(report)) } else { FileHandles.print(coloured: report.text) }
+        if options.format == .json {
+            FileHandles.print(JSONText.line(report))
+        } else {
+            FileHandles.print(coloured: report.text)
+        }
         if report.needsAttention { throw ExitCode(1) }
     }
 
     private func fetchReport(_ transport: QueryTransport) async throws -> StatusReport {
         do {
             var report = try await transport.send(GetStatus())
-            if report.findings.contains(where: { AWSCommand.hasEndpointPlaceholder($0.advice) }), let endpoint = transport.endpoint() {
+            if report.findings.contains(where: { AWSCommand.hasEndpointPlaceholder($0.advice) }),
+                let endpoint = transport.endpoint()
+            {
                 report.fillIn(endpoint: endpoint)
             }
             return report

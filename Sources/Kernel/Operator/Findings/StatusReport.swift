@@ -35,14 +35,16 @@ package struct StatusReport: Codable, Sendable {
     /// Tells the caller that some data is hidden.
     package var notice: String?
 
-    package init(cluster: Summary? = nil, findings: [Finding]) { 
-    self.cluster = cluster
-    self.findings = findings.merged }
+    package init(cluster: Summary? = nil, findings: [Finding]) {
+        self.cluster = cluster
+        self.findings = findings.merged
+    }
 
     /// Builds a report from the status of a node whose older release does not produce findings.
     init(ofOlderNode status: ClusterStatus, at now: Timestamp) {
         let unknown = Finding(
-            "upgrade-unfinished", .warning, text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
+            "upgrade-unfinished", .warning,
+            text: "Node \(status.node) runs an older release, which checks only nodes, disks, clocks and keys.",
             advice: "Start every node with the new release.")
         self.init(cluster: Summary(status), findings: [unknown] + ClusterFindings(status).all)
         for index in findings.indices { findings[index].since = now }
@@ -52,11 +54,15 @@ package struct StatusReport: Codable, Sendable {
 
     /// Replaces the `DIRECTORY` placeholder, so that the commands in the advice can be pasted.
     mutating func fillIn(dataDirectory path: String) {
-        for index in findings.indices { findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.shellQuoted)") }
+        for index in findings.indices {
+            findings[index].advice.replace("--data-dir DIRECTORY", with: "--data-dir \(path.shellQuoted)")
+        }
     }
 
     mutating func fillIn(endpoint: String) {
-        for index in findings.indices { findings[index].advice = AWSCommand.fillingPlaceholder(findings[index].advice, endpoint: endpoint) }
+        for index in findings.indices {
+            findings[index].advice = AWSCommand.fillingPlaceholder(findings[index].advice, endpoint: endpoint)
+        }
     }
 
     var text: ColouredText {
@@ -64,13 +70,21 @@ package struct StatusReport: Codable, Sendable {
         if let cluster {
             let leader = cluster.leader.map { "node \($0) leads" } ?? "no node leads"
             let nodes = cluster.nodes == 1 ? "node answers" : "nodes answer"
-            text += "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader). "
+            text +=
+                "Cluster \(cluster.id), region \(cluster.region): \(cluster.nodesAnswering) of \(cluster.nodes) \(nodes), \(leader). "
         }
-        text += needsAttention ? "\(attentionCountText).\n" : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
+        text +=
+            needsAttention
+            ? "\(attentionCountText).\n"
+            : "\(notice == nil ? "Nothing is wrong" : "Nothing that you may see is wrong", .good).\n"
         if let verification = cluster?.verification { text += "\(verification.summaryLine)\n" }
         for finding in findings {
-            let since = finding.since.map { ", since " + UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z" } ?? ""
-            text += "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"
+            let since =
+                finding.since.map {
+                    ", since " + UTCTime(millisecondsSince1970: $0.millisecondsSince1970).text.prefix(19) + "Z"
+                } ?? ""
+            text +=
+                "\n\(finding.severity.rawValue, finding.severity.colour) \(finding.code.asOneLine): \(finding.subject.asOneLine)\(since)\n"
             text += "    \(finding.text.asOneLine)\n    Fix: \(finding.advice.asOneLine)\n"
         }
         if let notice { text += "\n\(notice)\n" }
@@ -81,13 +95,17 @@ package struct StatusReport: Codable, Sendable {
     var summaryLine: ColouredText {
         guard needsAttention else { return "" }
         var codes: [String] = []
-        for finding in findings where finding.severity != .advice && !codes.contains(finding.code) { codes.append(finding.code) }
+        for finding in findings where finding.severity != .advice && !codes.contains(finding.code) {
+            codes.append(finding.code)
+        }
         return "\(attentionCountText) (\(codes.joined(separator: ", "))). Run 'conclave status' for details.\n"
     }
 
     private var attentionCountText: ColouredText {
         let count = findings.filter { $0.severity != .advice }.map(\.count).reduce(0, +)
-        return ColouredText(count == 1 ? "1 finding needs attention" : "\(count) findings need attention", findings.first?.severity.colour)
+        return ColouredText(
+            count == 1 ? "1 finding needs attention" : "\(count) findings need attention",
+            findings.first?.severity.colour)
     }
 }
 

@@ -12,17 +12,22 @@ package struct FirstNodeOptions: ParsableArguments {
     @Option(help: "Address and port at which clients will reach this node.")
     var listen = "127.0.0.1:8443"
 
-    @Option(name: [.customLong("tls-name"), .long], help: "Further DNS names and IP addresses for the node's certificate. Repeatable.")
+    @Option(
+        name: [.customLong("tls-name"), .long],
+        help: "Further DNS names and IP addresses for the node's certificate. Repeatable.")
     var tlsNames: [String] = []
 
     package init() {}
 
     package func read() throws(CommandFailure) -> FirstNode {
         var names: [String] = []
-        for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-name").items }) { names.append(try item.parse(SettingParser.certificateName)) }
+        for item in tlsNames.flatMap({ RawSetting(text: $0, origin: "--tls-name").items }) {
+            names.append(try item.parse(SettingParser.certificateName))
+        }
         return FirstNode(
             peerAddress: try RawSetting(text: peerListen, origin: "--peer-listen").parse(SettingParser.address),
-            apiAddress: try RawSetting(text: listen, origin: "--listen").parse(SettingParser.address), certificateNames: names)
+            apiAddress: try RawSetting(text: listen, origin: "--listen").parse(SettingParser.address),
+            certificateNames: names)
     }
 }
 
@@ -34,6 +39,8 @@ package struct FirstNode: Sendable {
 
     /// Returns the node's entry for the registry.
     package func record(key: PrivateKey) throws(CertificateError) -> NewNode {
-        NewNode(peerAddress: peerAddress, apiAddress: apiAddress, publicKey: try key.publicKeySHA256(), version: Release.version)
+        NewNode(
+            peerAddress: peerAddress, apiAddress: apiAddress, publicKey: try key.publicKeySHA256(),
+            version: Release.version)
     }
 }

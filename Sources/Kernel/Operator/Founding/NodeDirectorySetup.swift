@@ -25,7 +25,9 @@ package struct NodeDirectorySetup: Sendable {
         existingEntries = isNew ? nil : names
         // Checks under the lock, when no other process can be creating a node here.
         try directory.checkHasNoNode()
-        for path in [directory.stateDirectory, directory.logDirectory, directory.snapshotDirectory, directory.tlsDirectory] {
+        for path in [
+            directory.stateDirectory, directory.logDirectory, directory.snapshotDirectory, directory.tlsDirectory,
+        ] {
             do throws(CommandFailure) {
                 try Self.createDirectory(path)
             } catch {
@@ -51,7 +53,9 @@ package struct NodeDirectorySetup: Sendable {
     /// Removes everything that was not there before.
     package func undo() {
         // Errors are ignored, since the next attempt reports any leftovers.
-        for name in directory.entryNames.subtracting(existingEntries ?? []) { try? FileManager.default.removeItem(atPath: "\(directory.path)/\(name)") }
+        for name in directory.entryNames.subtracting(existingEntries ?? []) {
+            try? FileManager.default.removeItem(atPath: "\(directory.path)/\(name)")
+        }
         if existingEntries == nil { rmdir(directory.path) }
         if let oldMode { chmod(directory.path, oldMode) }
     }
@@ -59,6 +63,8 @@ package struct NodeDirectorySetup: Sendable {
     /// - Returns: False if the directory already exists.
     @discardableResult
     private static func createDirectory(_ path: String) throws(CommandFailure) -> Bool {
-        do throws(FileFailure) { return try DurableFile.makeDirectory(path) } catch { throw CommandFailure(description: "\(error)") }
+        do throws(FileFailure) { return try DurableFile.makeDirectory(path) } catch {
+            throw CommandFailure(description: "\(error)")
+        }
     }
 }

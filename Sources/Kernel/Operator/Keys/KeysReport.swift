@@ -26,7 +26,8 @@ package struct KeysReport: Codable, Sendable {
         phase = "\(state.phase)"
         rowsDone = progress?.done
         rowsTotal = progress?.total
-        waitingFor = try member.registry().map { member.nodesPendingRekey(in: state, of: $0, by: view.all).map(\.raw) } ?? []
+        waitingFor =
+            try member.registry().map { member.nodesPendingRekey(in: state, of: $0, by: view.all).map(\.raw) } ?? []
         obstacle = state.obstacle
         rotatedAt = state.finishedAt.map { $0.millisecondsSince1970 / 1_000 }
     }
@@ -40,7 +41,8 @@ package struct KeysReport: Codable, Sendable {
         guard let phaseDescription else { return nil }
         if let rowsDone, let rowsTotal { return "Key rotation: \(phaseDescription), \(rowsDone) of \(rowsTotal) rows." }
         let nodes = waitingFor.map { "\($0)" }.joined(separator: ", ")
-        return "Key rotation: \(phaseDescription)." + (nodes.isEmpty ? "" : " It waits for node\(waitingFor.count == 1 ? "" : "s") \(nodes).")
+        return "Key rotation: \(phaseDescription)."
+            + (nodes.isEmpty ? "" : " It waits for node\(waitingFor.count == 1 ? "" : "s") \(nodes).")
     }
 
     private var phaseDescription: String? {

@@ -18,7 +18,9 @@ package struct RotateKeys: AsyncParsableCommand {
     @OptionGroup var node: RunningNode
     @Flag(name: .customLong("no-wait"), help: "Exit as soon as the cluster has accepted the request.")
     var endsAtOnce = false
-    @Flag(name: .customLong("end-sessions"), help: "End all sessions of this region, and revoke unused join and pairing tokens.")
+    @Flag(
+        name: .customLong("end-sessions"),
+        help: "End all sessions of this region, and revoke unused join and pairing tokens.")
     var endsSessions = false
 
     /// The node's response. A node of an older release sends no body.
@@ -31,9 +33,13 @@ package struct RotateKeys: AsyncParsableCommand {
     package func run() async throws {
         let answer = try node.sendRequest(endsSessions ? ClusterRequest.rotateKeysAndEndSessions : .rotateKeys)
         if (try? JSONText.value(Accepted.self, from: answer))?.replacesSessionKey != true {
-            FileHandles.printToStandardError("The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again.")
+            FileHandles.printToStandardError(
+                "The key of session tokens stays. To replace it, finish the upgrade to release 0.9.0, and run this command again."
+            )
         }
-        if endsAtOnce { return node.printSuccess("The key rotation has begun. 'conclave cluster status' shows how far it is.") }
+        if endsAtOnce {
+            return node.printSuccess("The key rotation has begun. 'conclave cluster status' shows how far it is.")
+        }
         let progress = ProgressLine("Key rotation")
         defer { progress.end() }
         var shown = ""

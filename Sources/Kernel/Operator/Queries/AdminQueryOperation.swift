@@ -11,7 +11,8 @@ extension Service {
     /// Returns a part of the service `conclave`, with one operation for each admin query.
     package static func adminQueries(_ looks: any AdminQuery.Type...) -> Service {
         Service(
-            name: "conclave", format: .json(targetPrefix: "Conclave."), operations: looks.map { $0.operation }, writes: .afterBarrier,
+            name: "conclave", format: .json(targetPrefix: "Conclave."), operations: looks.map { $0.operation },
+            writes: .afterBarrier,
             recorded: RecordedParameters(""), secretMembers: [], components: [AdminQueryContext.self])
     }
 }
@@ -37,7 +38,9 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
 
         init(reading reader: inout Members) {
             token = reader.optional(tokenName, StringShape(1...65_536))
-            members = reader.all.filter { $0.name != tokenName && reader.isPresent($0.name) }.sorted { $0.name < $1.name }
+            members = reader.all.filter { $0.name != tokenName && reader.isPresent($0.name) }.sorted {
+                $0.name < $1.name
+            }
         }
 
         func json(cursor: String? = nil) -> String {
@@ -52,7 +55,9 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
 
     static func resource(of input: Input, _ call: Call) throws(APIError) -> Resource {
         let json = input.json()
-        guard json.utf8.count <= inputByteCountMax else { throw APIError(.validation, "The input is longer than \(inputByteCountMax) bytes.") }
+        guard json.utf8.count <= inputByteCountMax else {
+            throw APIError(.validation, "The input is longer than \(inputByteCountMax) bytes.")
+        }
         _ = try decodeQuery(in: json, with: input.members.map(\.name))
         if !input.members.isEmpty { call.state.audit?.add { $0.add(.parameters, json) } }
         return .any
@@ -62,11 +67,14 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
         let context = call.services.state.component(AdminQueryContext.self)
         let tokens = call.services.pageTokens
         let scope = call.pageScope([input.json()])
-        let cursor = try input.token.map { token throws(APIError) in try tokens.hiddenCursor(in: token, scope, now: call.now) }
+        let cursor = try input.token.map { token throws(APIError) in
+            try tokens.hiddenCursor(in: token, scope, now: call.now)
+        }
         let query = try decodeQuery(in: input.json(cursor: cursor), with: [])
         return try call.read { try $0.clusterAccount() }.flatMap { clusterAccount in
             let answer = call.eventLoop.makeFutureWithTask {
-                let answer = try await Self.answer(query, for: Viewer(call: call, seesCluster: clusterAccount == call.account), on: context.node)
+                let answer = try await Self.answer(
+                    query, for: Viewer(call: call, seesCluster: clusterAccount == call.account), on: context.node)
                 guard var page = answer as? any PagedAnswer & Encodable else { return JSONText.bytes(answer) }
                 page.nextToken = page.nextToken.map { tokens.token(hiding: $0, scope, now: call.now) }
                 return JSONText.bytes(page)
@@ -97,12 +105,15 @@ private enum AdminQueryOperation<Query: AdminQuery>: Operation {
     /// - Parameter names: Members that the query type must recognize. Silently ignoring a filter would give a wrong
     ///   answer.
     private static func decodeQuery(in json: String, with names: [String]) throws(APIError) -> Query {
-        guard let query = try? JSONText.value(Query.self, from: SecretBytes(copying: Array(json.utf8).span.bytes)) else {
+        guard let query = try? JSONText.value(Query.self, from: SecretBytes(copying: Array(json.utf8).span.bytes))
+        else {
             throw APIError(.validation, "A member of the input of \(name) is missing, or has the wrong type.")
         }
         let bytes = JSONText.bytes(query)
         let known = try? JSONReader.read(bytes.span.bytes, secretMembers: [])
-        if let unknown = names.first(where: { known?[$0] == nil }) { throw APIError(.validation, "\(name) has no member '\(unknown.prefix(64))'.") }
+        if let unknown = names.first(where: { known?[$0] == nil }) {
+            throw APIError(.validation, "\(name) has no member '\(unknown.prefix(64))'.")
+        }
         return query
     }
 }

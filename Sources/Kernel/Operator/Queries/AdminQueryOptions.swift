@@ -5,7 +5,10 @@ internal import Crypto
 
 /// The options of a read-only command, which queries either the node on this machine or the API.
 package struct AdminQueryOptions: ParsableArguments {
-    @Option(help: "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API.")
+    @Option(
+        help:
+            "Directory of a node that runs on this machine. (or CONCLAVE_DATA_DIR) Without one, the command calls the API."
+    )
     package var dataDir: String?
 
     @Option(help: "Output: text or json.")
@@ -20,7 +23,9 @@ package struct AdminQueryOptions: ParsableArguments {
     package func connect() throws -> QueryTransport {
         if let flag = identity.givenFlag {
             guard dataDir == nil else {
-                throw CommandFailure(description: "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
+                throw CommandFailure(
+                    description:
+                        "--data-dir asks the node on this machine, and \(flag) is for the API; give only one of them")
             }
         } else if dataDir != nil || EnvironmentVariables.text(EnvironmentVariables.name(of: "data-dir")) != nil {
             return .node(AdminClient(directory: try DataDirectory(flag: dataDir)))
@@ -28,10 +33,12 @@ package struct AdminQueryOptions: ParsableArguments {
         let source = try identity.source()
         guard source.given("endpoint-url") != nil else {
             throw CommandFailure(
-                description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
+                description:
+                    "no data directory: give --data-dir, or CONCLAVE_DATA_DIR; from another machine give --endpoint-url, or AWS_ENDPOINT_URL"
             )
         }
-        return .api(ReconnectingClient(try ClientSettings(source), answerByteCountMax: QueryTransport.answerByteCountMax))
+        return .api(
+            ReconnectingClient(try ClientSettings(source), answerByteCountMax: QueryTransport.answerByteCountMax))
     }
 }
 
@@ -60,7 +67,8 @@ package enum QueryTransport: Sendable {
         case .api(let client):
             let json = try await client.call(Query.name, JSONText.bytes(query), allowsStaleRead: !Query.requiresQuorum)
             guard let answer = try? JSONText.value(Query.Answer.self, from: json) else {
-                throw CommandFailure(description: "the answer cannot be read; run the same release of conclave as the cluster")
+                throw CommandFailure(
+                    description: "the answer cannot be read; run the same release of conclave as the cluster")
             }
             return answer
         }

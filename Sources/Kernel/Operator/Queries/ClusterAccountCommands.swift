@@ -23,7 +23,9 @@ package enum ClusterAccountRequest: AdminRequest {
         try await node.member.catchUp()
         if case .set(let text) = self {
             let account = try text.map { text in
-                guard let account = AccountID(text) else { throw OperatorError("'\(text)' is not the number of an account, which has twelve digits") }
+                guard let account = AccountID(text) else {
+                    throw OperatorError("'\(text)' is not the number of an account, which has twelve digits")
+                }
                 guard try node.store.accounts().contains(account) else { throw OperatorError.noAccount(account) }
                 return account
             }
@@ -42,7 +44,8 @@ extension ClusterCommands {
     /// `conclave cluster account`: selects the account whose callers see the whole cluster over the API.
     struct Account: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "account", abstract: "Name the account whose callers may look at the whole cluster over the API.",
+            commandName: "account",
+            abstract: "Name the account whose callers may look at the whole cluster over the API.",
             discussion: """
                 Its callers still need the right of each command. They gain no right to a value, and none to change anything.
 
@@ -53,7 +56,8 @@ extension ClusterCommands {
 
         struct Show: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
-                commandName: "show", abstract: "Show the cluster's account.", discussion: "Example:\n  conclave cluster account show")
+                commandName: "show", abstract: "Show the cluster's account.",
+                discussion: "Example:\n  conclave cluster account show")
             @OptionGroup var node: RunningNode
 
             func run() async throws { try sendAndPrint(.show, node) }
@@ -73,7 +77,8 @@ extension ClusterCommands {
         struct Unset: AsyncParsableCommand {
             static let configuration = CommandConfiguration(
                 commandName: "unset",
-                abstract: "Let every caller see its own account only.", discussion: "Example:\n  conclave cluster account unset")
+                abstract: "Let every caller see its own account only.",
+                discussion: "Example:\n  conclave cluster account unset")
             @OptionGroup var node: RunningNode
 
             func run() async throws { try sendAndPrint(.set(nil), node) }
@@ -84,7 +89,9 @@ extension ClusterCommands {
             if node.format == .json { return FileHandles.print(json) }
             let account = try JSONText.value(ClusterAccountResponse.self, from: json).account
             FileHandles.print(
-                account.map { "The account \($0) is the cluster's: its callers may look at all accounts of this region.\n" }
+                account.map {
+                    "The account \($0) is the cluster's: its callers may look at all accounts of this region.\n"
+                }
                     ?? "No account is the cluster's: each caller sees its own account only.\n")
         }
     }

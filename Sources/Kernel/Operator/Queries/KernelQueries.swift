@@ -16,9 +16,10 @@ struct GetClusterStatus: AdminQuery {
         var status = try await node.status()
         guard !viewer.seesCluster else { return status }
         // The hashes cover the data of all accounts, so they are hidden from this viewer.
-        for index in status.nodes.indices { 
-        status.nodes[index].stateHash = nil
-        status.nodes[index].stateHashIndex = nil }
+        for index in status.nodes.indices {
+            status.nodes[index].stateHash = nil
+            status.nodes[index].stateHashIndex = nil
+        }
         return status
     }
 

@@ -51,8 +51,11 @@ package struct ActionName: Equatable, Sendable {
         let typed = Array(name.lowercased().utf8)
         let names = Set(names).filter { (typed.count - 2...typed.count * 2).contains($0.utf8.count) }.sorted()
         let prefixMatches = names.filter { $0.lowercased().utf8.starts(with: typed) }
-        let distances = (prefixMatches.isEmpty ? names : prefixMatches).map { (name: $0, edits: Spelling.distance(name, $0)) }
-        guard let least = distances.map(\.edits).min(), !prefixMatches.isEmpty || least <= max(2, typed.count / 4) else { return [] }
+        let distances = (prefixMatches.isEmpty ? names : prefixMatches).map {
+            (name: $0, edits: Spelling.distance(name, $0))
+        }
+        guard let least = distances.map(\.edits).min(), !prefixMatches.isEmpty || least <= max(2, typed.count / 4)
+        else { return [] }
         return distances.filter { $0.edits == least }.map(\.name)
     }
 }

@@ -30,7 +30,8 @@ package struct Viewer: Sendable {
     /// - Parameter reason: A full sentence, which starts the error message.
     package func requireCluster(_ reason: String) throws(APIError) {
         guard !seesCluster else { return }
-        throw APIError(.accessDenied, "\(reason) An operator names that account on a node: conclave cluster account set ACCOUNT")
+        throw APIError(
+            .accessDenied, "\(reason) An operator names that account on a node: conclave cluster account set ACCOUNT")
     }
 
     /// Whether the viewer may see the details of a resource. In the viewer's own account the policies decide, even if
@@ -40,7 +41,8 @@ package struct Viewer: Sendable {
     func describable(among arns: [String]) async -> Set<String> {
         guard let call else { return Set(arns) }
         func isOwn(_ arn: String) -> Bool {
-            arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init) == call.account.description
+            arn.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first.map(String.init)
+                == call.account.description
         }
         var allowed = Set(seesCluster ? arns.filter { !isOwn($0) } : [])
         var rest = arns.filter(isOwn)[...]
@@ -48,8 +50,11 @@ package struct Viewer: Sendable {
             // A batch shares one read barrier, and holds the event loop only briefly.
             let batch = rest.prefix(50)
             rest = rest.dropFirst(batch.count)
-            let decisions = call.eventLoop.submit { batch.map { Self.permission(toDescribe: $0, call).flatMap { try? Self.decide($0, call) } } }
-            for (arn, decision) in zip(batch, (try? await decisions.get()) ?? []) where (try? await decision?.value) == true { allowed.insert(arn) }
+            let decisions = call.eventLoop.submit {
+                batch.map { Self.permission(toDescribe: $0, call).flatMap { try? Self.decide($0, call) } }
+            }
+            for (arn, decision) in zip(batch, (try? await decisions.get()) ?? [])
+            where (try? await decision?.value) == true { allowed.insert(arn) }
         }
         return allowed
     }
@@ -58,11 +63,13 @@ package struct Viewer: Sendable {
     /// Always true for the operator and for root; otherwise false if `arns` is empty.
     func mayDescribeAll(like arns: [String]) -> Bool {
         guard let call, !call.principal.isRoot else { return true }
-        guard let arn = arns.first, let right = Self.permission(toDescribe: arn, call), let rights = try? call.services.authorizer.rights(of: call),
+        guard let arn = arns.first, let right = Self.permission(toDescribe: arn, call),
+            let rights = try? call.services.authorizer.rights(of: call),
             let resource = arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).last?.utf8
         else { return false }
         let kind = resource.prefix(resource.prefix { !":/".utf8.contains($0) }.count + 1)
-        return rights.policies.isUnconditional && rights.policies.allowedResourcePrefixes(of: Action(right.action)).contains { kind.starts(with: $0) }
+        return rights.policies.isUnconditional
+            && rights.policies.allowedResourcePrefixes(of: Action(right.action)).contains { kind.starts(with: $0) }
     }
 
     /// Whether the viewer is allowed at least one of the actions, which apply to no particular resource.
@@ -72,10 +79,14 @@ package struct Viewer: Sendable {
     }
 
     private static func permission(toDescribe arn: String, _ call: Call) -> (action: String, resource: Resource)? {
-        call.services.state.components(of: (any DescribedResources).self).lazy.compactMap { $0.permission(toDescribe: arn, call) }.first
+        call.services.state.components(of: (any DescribedResources).self).lazy.compactMap {
+            $0.permission(toDescribe: arn, call)
+        }.first
     }
 
-    private static func decide(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError) -> Reply<Bool> {
+    private static func decide(_ permission: (action: String, resource: Resource), _ call: Call) throws(APIError)
+        -> Reply<Bool>
+    {
         var call = call
         // Disables auditing here, so that the call's record does not name resources that its answer omits.
         call.state.audit = nil

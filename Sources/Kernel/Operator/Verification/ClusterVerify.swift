@@ -17,7 +17,10 @@ package struct ClusterVerify: ParsableCommand {
 
     @OptionGroup var node: RunningNode
 
-    @Option(help: ArgumentHelp("Instead of verifying, replace each state that is damaged or differs with that of this node.", valueName: "node"))
+    @Option(
+        help: ArgumentHelp(
+            "Instead of verifying, replace each state that is damaged or differs with that of this node.",
+            valueName: "node"))
     var repairFrom: UInt64?
 
     @OptionGroup var confirmation: Confirmation
@@ -25,7 +28,9 @@ package struct ClusterVerify: ParsableCommand {
     package init() {}
 
     package func validate() throws {
-        if confirmation.acceptsLoss, repairFrom == nil { throw ValidationError("--accept-data-loss goes only with --repair-from") }
+        if confirmation.acceptsLoss, repairFrom == nil {
+            throw ValidationError("--accept-data-loss goes only with --repair-from")
+        }
     }
 
     package func run() throws {
@@ -40,12 +45,16 @@ package struct ClusterVerify: ParsableCommand {
 
     private func repair(from source: UInt64) throws {
         func requestRepair(isConfirmed: Bool) throws -> RepairPlan {
-            try JSONText.value(RepairPlan.self, from: try node.sendRequest(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
+            try JSONText.value(
+                RepairPlan.self,
+                from: try node.sendRequest(ClusterRequest.repairStates(from: source, isConfirmed: isConfirmed)))
         }
         func show(_ plan: RepairPlan) { FileHandles.print(node.format == .json ? JSONText.line(plan) : plan.text) }
         let plan = try requestRepair(isConfirmed: false)
         guard !plan.replaced.isEmpty else { return show(plan) }
-        try confirmation.run(typing: "repair", node.format) { isConfirmed in show(isConfirmed ? try requestRepair(isConfirmed: true) : plan) }
+        try confirmation.run(typing: "repair", node.format) { isConfirmed in
+            show(isConfirmed ? try requestRepair(isConfirmed: true) : plan)
+        }
     }
 }
 
@@ -74,12 +83,15 @@ extension ClusterVerify {
             let lines = nodes.map { node in
                 switch (node.result, node.comparison) {
                 case (.passed, .equal): "Node \(node.id): verified, and equal to the other verified nodes."
-                case (.passed, .differs): "Node \(node.id): verified, but differs from \(ClusterFindings.describeNodes(node.differsFrom ?? []))."
+                case (.passed, .differs):
+                    "Node \(node.id): verified, but differs from \(ClusterFindings.describeNodes(node.differsFrom ?? []))."
                 case (.passed, .notCompared): "Node \(node.id): verified, and not compared with another node."
-                case (.damaged, _), (.notVerified, _): "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
+                case (.damaged, _), (.notVerified, _):
+                    "Node \(node.id): \(node.result.rawValue): \(node.reason?.asOneLine ?? "")."
                 }
             }
-            return (lines + (isSound ? [] : ["Run 'conclave status' to see what happens next."])).joined(separator: "\n") + "\n"
+            return (lines + (isSound ? [] : ["Run 'conclave status' to see what happens next."])).joined(
+                separator: "\n") + "\n"
         }
     }
 
@@ -91,10 +103,15 @@ extension ClusterVerify {
         let isDone: Bool
 
         var text: String {
-            guard !replaced.isEmpty else { return "No node is damaged or differs from node \(source). Nothing was changed.\n" }
+            guard !replaced.isEmpty else {
+                return "No node is damaged or differs from node \(source). Nothing was changed.\n"
+            }
             let names = ClusterFindings.describeNodes(replaced)
-            guard !isDone else { return "The repair of \(names) from node \(source) has begun. 'conclave status' shows how it goes.\n" }
-            return "The state of node \(source) will replace that of \(names). What only they hold is lost, except for a copy of each old file.\n"
+            guard !isDone else {
+                return "The repair of \(names) from node \(source) has begun. 'conclave status' shows how it goes.\n"
+            }
+            return
+                "The state of node \(source) will replace that of \(names). What only they hold is lost, except for a copy of each old file.\n"
                 + (stopsService ? "The cluster serves no clients until they have fetched it.\n" : "")
         }
     }
@@ -103,7 +120,10 @@ extension ClusterVerify {
 extension ClusterVerify.Report.Node {
     /// - Parameter passed: The nodes that passed verification, all of which this node must equal.
     /// - Parameter index: Comparisons made at earlier log entries are ignored.
-    init(_ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passed: [UInt64], comparedFrom index: UInt64) {
+    init(
+        _ id: UInt64, _ result: VerificationResult, _ integrity: NodeStatus.Integrity?, among passed: [UInt64],
+        comparedFrom index: UInt64
+    ) {
         switch result {
         case .damaged(let cause): self.init(id: id, result: .damaged, reason: cause)
         case .failed(let reason): self.init(id: id, result: .notVerified, reason: reason)
@@ -113,7 +133,9 @@ extension ClusterVerify.Report.Node {
             if !integrity.differsFrom.isEmpty {
                 comparison = .differs
                 differsFrom = integrity.differsFrom
-            } else if passed.count > 1, passed.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }), integrity.equalIndex ?? 0 >= index {
+            } else if passed.count > 1, passed.allSatisfy({ $0 == id || integrity.equalTo.contains($0) }),
+                integrity.equalIndex ?? 0 >= index
+            {
                 comparison = .equal
             }
         }
@@ -122,9 +144,13 @@ extension ClusterVerify.Report.Node {
 
 extension AdminHandler.Answer {
     /// The response to `conclave cluster verify` from a damaged node that is waiting for its repair.
-    package static func verification(ofDamagedNode id: UInt64, cause: String, others: [(id: UInt64, reason: String)]) -> Self {
+    package static func verification(ofDamagedNode id: UInt64, cause: String, others: [(id: UInt64, reason: String)])
+        -> Self
+    {
         let nodes = others.map { ClusterVerify.Report.Node(id: $0.id, result: .notVerified, reason: $0.reason) }
-        return Self(json: ClusterVerify.Report(nodes: (nodes + [.init(id: id, result: .damaged, reason: cause)]).sorted { $0.id < $1.id }))
+        return Self(
+            json: ClusterVerify.Report(
+                nodes: (nodes + [.init(id: id, result: .damaged, reason: cause)]).sorted { $0.id < $1.id }))
     }
 
     /// The response to `conclave cluster verify --repair-from` from a damaged node that is waiting for its repair.

@@ -27,9 +27,12 @@ package struct Compact: ParsableCommand {
         let answer = Result { try node.sendRequest(ClusterRequest.compact) }
         progress.end()
         let report = try JSONText.value(Report.self, from: try answer.get())
-        let message = "The state file had \(Self.formatSize(report.bytesBefore)), and now has \(Self.formatSize(report.bytesAfter)).\n"
+        let message =
+            "The state file had \(Self.formatSize(report.bytesBefore)), and now has \(Self.formatSize(report.bytesAfter)).\n"
         FileHandles.print(node.format == .json ? JSONText.line(report) : message)
     }
 
-    private static func formatSize(_ byteCount: Int) -> String { byteCount < 10 << 20 ? "\(byteCount >> 10) KiB" : "\(byteCount >> 20) MiB" }
+    private static func formatSize(_ byteCount: Int) -> String {
+        byteCount < 10 << 20 ? "\(byteCount >> 10) KiB" : "\(byteCount >> 20) MiB"
+    }
 }

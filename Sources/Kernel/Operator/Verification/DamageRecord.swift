@@ -45,23 +45,35 @@ package struct DamageRecord: Codable, Equatable, Sendable {
         foundAt = now.millisecondsSince1970
         cause = damage.cause
         self.chosenSource = chosenSource
-        isRecurring = previous?.repair.map { abs(foundAt - $0.at) < Self.recurrenceMilliseconds } ?? previous?.isRecurring ?? false
+        isRecurring =
+            previous?.repair.map { abs(foundAt - $0.at) < Self.recurrenceMilliseconds } ?? previous?.isRecurring
+            ?? false
     }
 
     /// - Returns: Nil if the directory has no record. An unreadable file counts as unrepaired damage.
     package init?(in directory: DataDirectory) {
         guard PrivateFile.exists(directory.damageFile) else { return nil }
         let decoded = try? JSONDecoder().decode(Self.self, from: Data(try TextFile.read(directory.damageFile).utf8))
-        self = decoded ?? Self(StateDamage(cause: "the record of an earlier verdict is unreadable"), after: nil, at: Timestamp(millisecondsSince1970: 0))
+        self =
+            decoded
+            ?? Self(
+                StateDamage(cause: "the record of an earlier verdict is unreadable"), after: nil,
+                at: Timestamp(millisecondsSince1970: 0))
     }
 
-    package mutating func recordRepair(from source: Source, at now: Timestamp) { repair = Repair(at: now.millisecondsSince1970, source: source) }
+    package mutating func recordRepair(from source: Source, at now: Timestamp) {
+        repair = Repair(at: now.millisecondsSince1970, source: source)
+    }
 
     package func write(in directory: DataDirectory) throws(CommandFailure) {
         // Encoding numbers and strings cannot fail.
-        try TextFile.write(String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) + "\n", to: directory.damageFile)
+        try TextFile.write(
+            String(decoding: (try? JSONEncoder().encode(self)) ?? Data(), as: UTF8.self) + "\n",
+            to: directory.damageFile)
     }
 
     /// Whether the repair is less than a day old, or is still pending.
-    func isRecent(at now: Timestamp) -> Bool { repair.map { now.millisecondsSince1970 - $0.at < Self.recurrenceMilliseconds } ?? true }
+    func isRecent(at now: Timestamp) -> Bool {
+        repair.map { now.millisecondsSince1970 - $0.at < Self.recurrenceMilliseconds } ?? true
+    }
 }

@@ -27,7 +27,8 @@ extension Finding {
         return Finding(
             "state-damaged", .critical, subject: "node \(node)",
             text: "The state file of node \(node) is damaged: \(cause). The node serves no clients"
-                + (blockedReason.map { ", and cannot repair itself: \($0)." } ?? " until it has repaired itself."), advice: advice)
+                + (blockedReason.map { ", and cannot repair itself: \($0)." } ?? " until it has repaired itself."),
+            advice: advice)
     }
 }
 
@@ -40,7 +41,8 @@ extension NodeContext {
         let node = member.node.id.raw
         let now = member.node.clock.now
         return try await runBlocking { [self] in
-            [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)].compactMap { $0 }
+            [repairFinding(of: node, at: now), try deletionFinding(of: node), try compactionAdvice(for: node)]
+                .compactMap { $0 }
         }
     }
 
@@ -56,13 +58,16 @@ extension NodeContext {
 
     /// Reports a completed repair until the operator deletes the damaged copy.
     private func repairFinding(of node: UInt64, at now: Timestamp) -> Finding? {
-        guard let record = DamageRecord(in: directory), let repair = record.repair, PrivateFile.exists(directory.damagedStateDirectory) else {
+        guard let record = DamageRecord(in: directory), let repair = record.repair,
+            PrivateFile.exists(directory.damagedStateDirectory)
+        else {
             return nil
         }
         return Finding(
             "state-repaired", record.isRecent(at: now) ? .warning : .advice, subject: "node \(node)",
             text: "Node \(node) has recovered from \(repair.source). Its state file was damaged: \(record.cause).",
-            advice: "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.shellQuoted)",
+            advice:
+                "Check the disk and the memory of node \(node). Then, on its machine: rm -r \(directory.damagedStateDirectory.shellQuoted)",
             since: Timestamp(millisecondsSince1970: repair.at))
     }
 
@@ -71,8 +76,10 @@ extension NodeContext {
         guard file.freeBytes >= Self.advisedFreeByteCountMin, file.freeBytes > file.usedBytes / 2 else { return nil }
         return Finding(
             "state-mostly-free", .advice, subject: "node \(node)",
-            text: "\(file.freeBytes >> 20) of the \(file.usedBytes >> 20) MiB in the state file of node \(node) are free, "
-                + "and may still hold deleted ciphertext.", advice: "conclave operator compact --data-dir ITS_DIRECTORY")
+            text:
+                "\(file.freeBytes >> 20) of the \(file.usedBytes >> 20) MiB in the state file of node \(node) are free, "
+                + "and may still hold deleted ciphertext.", advice: "conclave operator compact --data-dir ITS_DIRECTORY"
+        )
     }
 }
 
@@ -81,22 +88,27 @@ extension ClusterFindings {
     static func stateFindings(_ rows: [ClusterStatus.Row]) -> [Finding] {
         var found = rows.compactMap { row in
             row.verification?.damage.map {
-                Finding.stateDamaged(on: row.id, cause: $0, blockedReason: row.verification?.blockedReason, isAlone: rows.count == 1)
+                Finding.stateDamaged(
+                    on: row.id, cause: $0, blockedReason: row.verification?.blockedReason, isAlone: rows.count == 1)
             }
         }
         for row in rows {
             guard let failure = row.verification?.failure else { continue }
             found.append(
                 Finding(
-                    "state-unverified", .warning, subject: "node \(row.id)", text: "The state of node \(row.id) is not verified: \(failure).",
-                    advice: "Fix that cause, or delete what is named if all nodes name it. Then run: conclave cluster verify --data-dir DIRECTORY"))
+                    "state-unverified", .warning, subject: "node \(row.id)",
+                    text: "The state of node \(row.id) is not verified: \(failure).",
+                    advice:
+                        "Fix that cause, or delete what is named if all nodes name it. Then run: conclave cluster verify --data-dir DIRECTORY"
+                ))
         }
         for row in rows {
             guard let cause = row.verification?.rejectedSnapshot else { continue }
             found.append(
                 Finding(
                     "snapshot-rejected", .critical, subject: "node \(row.id)",
-                    text: "Node \(row.id) cannot catch up, because the leader's snapshot holds a damaged state: \(cause).",
+                    text:
+                        "Node \(row.id) cannot catch up, because the leader's snapshot holds a damaged state: \(cause).",
                     advice: "Upgrade the leader, so that it repairs itself, or let another node lead: "
                         + "conclave cluster transfer-leader --data-dir DIRECTORY"))
         }
@@ -104,16 +116,20 @@ extension ClusterFindings {
     }
 
     private static func divergenceFinding(_ rows: [ClusterStatus.Row]) -> Finding? {
-        let pairs = Set(rows.flatMap { row in (row.verification?.differsFrom ?? []).map { [min(row.id, $0), max(row.id, $0)] } })
+        let pairs = Set(
+            rows.flatMap { row in (row.verification?.differsFrom ?? []).map { [min(row.id, $0), max(row.id, $0)] } })
         let outvoted = rows.filter { $0.verification?.outvoted == true }.map(\.id)
         guard !pairs.isEmpty || !outvoted.isEmpty else { return nil }
-        let list = pairs.sorted { $0.lexicographicallyPrecedes($1) }.map { "\($0[0]) and \($0[1])" }.joined(separator: ", ")
+        let list = pairs.sorted { $0.lexicographicallyPrecedes($1) }.map { "\($0[0]) and \($0[1])" }.joined(
+            separator: ", ")
         let facts = pairs.isEmpty ? "The states of the nodes differ" : "The states of these nodes differ: \(list)"
         return Finding(
             "state-differs", .critical,
-            text: "\(facts). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
+            text:
+                "\(facts). No verification tells which is right, so no state is overwritten and no node gets a snapshot."
                 + (outvoted.isEmpty ? "" : " The minority answers no clients: \(describeNodes(outvoted))."),
-            advice: "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
+            advice:
+                "The majority may be wrong. Save each side with conclave operator snapshot save FILE --local, and compare what they hold. "
                 + "Then choose: conclave cluster verify --repair-from NODE --data-dir DIRECTORY", grace: .seconds(4))
     }
 }

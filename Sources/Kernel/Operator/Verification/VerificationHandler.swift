@@ -21,9 +21,12 @@ struct VerificationHandler: Sendable {
         while true {
             let view = try await node.member.refreshView()
             let nodes = results.sorted { $0.key < $1.key }.map { id, result in
-                ClusterVerify.Report.Node(id.raw, result, view.all.first { $0.id == id.raw }?.integrity, among: passed, comparedFrom: start)
+                ClusterVerify.Report.Node(
+                    id.raw, result, view.all.first { $0.id == id.raw }?.integrity, among: passed, comparedFrom: start)
             }
-            if passed.count < 2 || nodes.allSatisfy({ $0.result != .passed || $0.comparison != .notCompared }) || .now >= deadline {
+            if passed.count < 2 || nodes.allSatisfy({ $0.result != .passed || $0.comparison != .notCompared })
+                || .now >= deadline
+            {
                 return ClusterVerify.Report(nodes: nodes)
             }
             try await Task.sleep(for: .milliseconds(200))
@@ -34,26 +37,36 @@ struct VerificationHandler: Sendable {
     func repair(from source: UInt64, isConfirmed: Bool) async throws -> ClusterVerify.RepairPlan {
         let view = try await node.member.refreshView()
         guard let chosen = view.all.first(where: { $0.id == source }) else {
-            throw CommandFailure(description: "node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
+            throw CommandFailure(
+                description: "node \(source) does not answer; 'conclave cluster status' shows the nodes that do")
         }
-        guard let integrity = chosen.integrity else { throw CommandFailure(description: "node \(source) runs a release before 0.10.0; upgrade it") }
+        guard let integrity = chosen.integrity else {
+            throw CommandFailure(description: "node \(source) runs a release before 0.10.0; upgrade it")
+        }
         guard integrity.damage == nil, chosen.conflictIndex == nil else {
-            throw CommandFailure(description: "node \(source) is damaged itself, or has a log conflict; name another node")
+            throw CommandFailure(
+                description: "node \(source) is damaged itself, or has a log conflict; name another node")
         }
         // An outvoted node may lag too far to be compared.
         let notServing = view.all.filter { $0.integrity?.damage != nil || $0.integrity?.isOutvoted == true }.map(\.id)
-        let targets = Set(integrity.differsFrom + notServing.filter { $0 != source && !integrity.equalTo.contains($0) }).sorted()
+        let targets = Set(integrity.differsFrom + notServing.filter { $0 != source && !integrity.equalTo.contains($0) })
+            .sorted()
         if let absent = targets.first(where: { id in !view.all.contains { $0.id == id && $0.integrity != nil } }) {
-            throw CommandFailure(description: "node \(absent) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it")
+            throw CommandFailure(
+                description:
+                    "node \(absent) differs, but is down or runs a release before 0.10.0; start, upgrade or remove it")
         }
         let working = view.all.count { !targets.contains($0.id) && chosen.voters.contains($0.id) }
-        let plan = ClusterVerify.RepairPlan(source: source, replaced: targets, stopsService: working <= chosen.voters.count / 2, isDone: isConfirmed)
+        let plan = ClusterVerify.RepairPlan(
+            source: source, replaced: targets, stopsService: working <= chosen.voters.count / 2, isDone: isConfirmed)
         guard isConfirmed else { return plan }
         // This node goes last, since the repair restarts it.
         let ordered = targets.filter { $0 != view.own.id } + targets.filter { $0 == view.own.id }
         for (index, target) in ordered.enumerated() {
             do { try await node.member.replaceState(of: NodeID(target), from: NodeID(source)) } catch {
-                let done = index == 0 ? "" : "the repair has begun on \(ClusterFindings.describeNodes(Array(ordered[..<index]))), but "
+                let done =
+                    index == 0
+                    ? "" : "the repair has begun on \(ClusterFindings.describeNodes(Array(ordered[..<index]))), but "
                 throw CommandFailure(description: "\(done)node \(target) does not answer; run the command again")
             }
         }
@@ -70,12 +83,16 @@ struct VerificationHandler: Sendable {
         let before = try environment.statistics()
         let needed = before.usedBytes - before.freeBytes + reserve
         if let free = DiskSpace(path: environment.path, reserveByteCount: 0).freeByteCount, free < needed {
-            throw CommandFailure(description: "the new file needs \(needed >> 20) MiB, and only \(free >> 20) MiB are free; free some space")
+            throw CommandFailure(
+                description:
+                    "the new file needs \(needed >> 20) MiB, and only \(free >> 20) MiB are free; free some space")
         }
         do {
             try await runBlocking { try Compaction.run(environment) }
         } catch Compaction.Failure.busy {
-            throw CommandFailure(description: "a backup or a verification is still reading the old file; nothing has changed, so try again later")
+            throw CommandFailure(
+                description:
+                    "a backup or a verification is still reading the old file; nothing has changed, so try again later")
         } catch Compaction.Failure.interrupted {
             throw CommandFailure(description: "the node has installed a snapshot meanwhile; run the command again")
         } catch {

@@ -29,8 +29,10 @@ extension NodeVerification {
         self.init(
             verifiedAt: integrity.verifiedAt.map { UTCTime(millisecondsSince1970: $0).text.prefix(19) + "Z" },
             comparison: !integrity.differsFrom.isEmpty ? .differs : integrity.equalTo.isEmpty ? .notCompared : .equal,
-            differsFrom: integrity.differsFrom.isEmpty ? nil : integrity.differsFrom, outvoted: integrity.isOutvoted ? true : nil,
-            failure: integrity.failure, damage: integrity.damage, blockedReason: integrity.blockedReason, rejectedSnapshot: integrity.rejectedSnapshot
+            differsFrom: integrity.differsFrom.isEmpty ? nil : integrity.differsFrom,
+            outvoted: integrity.isOutvoted ? true : nil,
+            failure: integrity.failure, damage: integrity.damage, blockedReason: integrity.blockedReason,
+            rejectedSnapshot: integrity.rejectedSnapshot
         )
     }
 }

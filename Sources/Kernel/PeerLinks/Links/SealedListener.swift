@@ -17,7 +17,9 @@ package struct SealedListener: Sendable {
         channel = try await ServerBootstrap(group: eventLoop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler()) }
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+                }
             }
             .childChannelInitializer { channel in
                 guard count.value < Self.connectionsMax else { return channel.close() }
@@ -27,7 +29,9 @@ package struct SealedListener: Sendable {
                     count.value -= 1
                     timeout.cancel()
                 }
-                return channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(AlertHandler()) }
+                return channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(AlertHandler())
+                }
             }
             .bind(host: host, port: port).get()
     }
@@ -50,7 +54,8 @@ private final class AlertHandler: ChannelInboundHandler {
         guard !isAnswered else { return }
         isAnswered = true
         // A TLS record (RFC 8446 section 5.1): type alert, the legacy version, length 2, level fatal, the alert code.
-        context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: [21, 3, 3, 0, 2, 2, SealedListener.alert])), promise: nil)
+        context.writeAndFlush(
+            wrapOutboundOut(ByteBuffer(bytes: [21, 3, 3, 0, 2, 2, SealedListener.alert])), promise: nil)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }

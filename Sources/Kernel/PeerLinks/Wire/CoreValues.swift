@@ -82,12 +82,18 @@ extension ByteReader {
     mutating func incarnation() throws(DecodingFailure) -> Incarnation { Incarnation(try number()) }
     mutating func ticket() throws(DecodingFailure) -> Ticket { Ticket(try number()) }
     mutating func entryID() throws(DecodingFailure) -> EntryID { EntryID(term: try term(), index: try index()) }
-    mutating func readRequestID() throws(DecodingFailure) -> ReadRequestID { ReadRequestID(incarnation: try incarnation(), number: try counter()) }
-    mutating func image() throws(DecodingFailure) -> SnapshotImage { SnapshotImage(last: try entryID(), fingerprint: try number()) }
+    mutating func readRequestID() throws(DecodingFailure) -> ReadRequestID {
+        ReadRequestID(incarnation: try incarnation(), number: try counter())
+    }
+    mutating func image() throws(DecodingFailure) -> SnapshotImage {
+        SnapshotImage(last: try entryID(), fingerprint: try number())
+    }
 
     mutating func membership() throws(DecodingFailure) -> Membership {
         let sets = [try nodes(), try nodes(), try nodes()]
-        guard let membership = Membership(sets: sets, generation: try counter(), featureLevel: try number()) else { throw .unknownValue }
+        guard let membership = Membership(sets: sets, generation: try counter(), featureLevel: try number()) else {
+            throw .unknownValue
+        }
         return membership
     }
 
@@ -113,7 +119,8 @@ extension ByteReader {
 
     mutating func refusal() throws(DecodingFailure) -> Refusal {
         switch try number(UInt8.self) {
-        case RefusalTag.notLeader: return .notLeader(hint: try optional { reader throws(DecodingFailure) in try reader.node() })
+        case RefusalTag.notLeader:
+            return .notLeader(hint: try optional { reader throws(DecodingFailure) in try reader.node() })
         case RefusalTag.transferring: return .transferring
         case RefusalTag.overloaded: return .overloaded
         case RefusalTag.tooLarge: return .tooLarge

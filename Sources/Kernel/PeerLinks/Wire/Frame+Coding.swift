@@ -87,7 +87,8 @@ extension Frame {
 extension ByteBuffer {
     fileprivate mutating func write(_ hello: Hello) {
         precondition(
-            max(hello.cluster.utf8.count, hello.buildVersion.utf8.count) <= WireFormat.textBytesMax, "texts are checked where they are configured")
+            max(hello.cluster.utf8.count, hello.buildVersion.utf8.count) <= WireFormat.textBytesMax,
+            "texts are checked where they are configured")
         write(WireFormat.magic)
         write(hello.versions.lowerBound)
         write(hello.versions.upperBound)
@@ -100,7 +101,9 @@ extension ByteBuffer {
 
 extension ByteReader {
     /// - Parameter bytes: The buffer that this reader reads, starting at the frame's kind.
-    fileprivate mutating func frame(_ kind: FrameKind, in bytes: ByteBuffer, version: UInt16) throws(DecodingFailure) -> Frame {
+    fileprivate mutating func frame(_ kind: FrameKind, in bytes: ByteBuffer, version: UInt16) throws(DecodingFailure)
+        -> Frame
+    {
         switch kind {
         // Later protocol versions may append fields to these three frames.
         case .hello:
@@ -117,8 +120,10 @@ extension ByteReader {
         case .pong: return .pong(try number())
         case .request: return .request(id: try number(), kind: try number(), body: try slice(of: bytes))
         case .reply: return .reply(id: try number(), PeerReply(status: try number(), body: try slice(of: bytes)))
-        case .preVote, .preVoteReply, .vote, .voteReply, .append, .appendReply, .heartbeat, .heartbeatReply, .commit, .readIndex,
-            .readIndexReply, .forward, .forwardReply, .timeoutNow, .snapshotOffer, .snapshotRequest, .snapshotChunk, .snapshotRefusal, .retire:
+        case .preVote, .preVoteReply, .vote, .voteReply, .append, .appendReply, .heartbeat, .heartbeatReply, .commit,
+            .readIndex,
+            .readIndexReply, .forward, .forwardReply, .timeoutNow, .snapshotOffer, .snapshotRequest, .snapshotChunk,
+            .snapshotRefusal, .retire:
             return .raft(try term(), try payload(kind, version: version))
         }
     }
@@ -126,7 +131,9 @@ extension ByteReader {
     /// Reads a field without copying it. `bytes` must be the buffer that this reader reads.
     private mutating func slice(of bytes: ByteBuffer) throws(DecodingFailure) -> ByteBuffer {
         let range = try skipField(length: .uint32)
-        guard let slice = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count) else { throw .truncated }
+        guard let slice = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count) else {
+            throw .truncated
+        }
         return slice
     }
 

@@ -18,7 +18,8 @@ extension ByteReader {
         case .commit: return .commit(try entryID())
         case .readIndex: return .readIndex(try readRequestID(), isCounted: try flag())
         case .readIndexReply:
-            return .readIndexReply(try readRequestID(), at: try optional { reader throws(DecodingFailure) in try reader.entryID() })
+            return .readIndexReply(
+                try readRequestID(), at: try optional { reader throws(DecodingFailure) in try reader.entryID() })
         case .forward: return .forward(try forward())
         case .forwardReply: return .forwardReply(try forwardReply())
         case .timeoutNow: return .timeoutNow(expecting: try entryID())
@@ -43,7 +44,9 @@ extension ByteReader {
         let previous = try entryID()
         let commit = try index()
         let epoch = try counter()
-        let entries = try list(length: .uint32, elementBytesMin: EntryTag.entryBytesMin) { reader throws(DecodingFailure) in try reader.entry() }
+        let entries = try list(length: .uint32, elementBytesMin: EntryTag.entryBytesMin) {
+            reader throws(DecodingFailure) in try reader.entry()
+        }
         return Append(previous: previous, entries: entries, commit: commit, epoch: epoch)
     }
 
@@ -63,13 +66,15 @@ extension ByteReader {
 
     private mutating func heartbeatReply() throws(DecodingFailure) -> HeartbeatReply {
         HeartbeatReply(
-            epoch: try counter(), echoedSentAt: try instant(), applied: try index(), isCounted: try flag(), featureLevelMax: try number())
+            epoch: try counter(), echoedSentAt: try instant(), applied: try index(), isCounted: try flag(),
+            featureLevelMax: try number())
     }
 
     private mutating func forward() throws(DecodingFailure) -> Forward {
         Forward(
             incarnation: try incarnation(), number: try counter(),
-            proposals: try list(length: .uint32, elementBytesMin: ProposalTag.proposalBytesMin) { reader throws(DecodingFailure) in
+            proposals: try list(length: .uint32, elementBytesMin: ProposalTag.proposalBytesMin) {
+                reader throws(DecodingFailure) in
                 Proposal(ticket: try reader.ticket(), command: try reader.command())
             })
     }
@@ -77,7 +82,8 @@ extension ByteReader {
     private mutating func forwardReply() throws(DecodingFailure) -> ForwardReply {
         ForwardReply(
             incarnation: try incarnation(),
-            items: try list(length: .uint32, elementBytesMin: ForwardResultTag.itemBytesMin) { reader throws(DecodingFailure) in
+            items: try list(length: .uint32, elementBytesMin: ForwardResultTag.itemBytesMin) {
+                reader throws(DecodingFailure) in
                 ForwardReply.Item(ticket: try reader.ticket(), result: try reader.forwardResult())
             })
     }

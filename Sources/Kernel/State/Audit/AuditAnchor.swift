@@ -29,7 +29,10 @@ package struct AnchorTrail: Equatable, Sendable {
     /// The keys of the pending records to clear. Keys that identify a call come last.
     let cleared: [PendingAuditRecords.Key]
 
-    package init(of node: NodeID, from previous: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?, cleared: [PendingAuditRecords.Key]) {
+    package init(
+        of node: NodeID, from previous: ChainHead, to head: ChainHead, loss: ClosedRange<UInt64>?,
+        cleared: [PendingAuditRecords.Key]
+    ) {
         self.node = node
         self.previous = previous
         self.head = head
@@ -101,7 +104,9 @@ extension AnchorTrail: StateCommand {
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
@@ -122,6 +127,8 @@ extension ByteReader {
     }
 
     fileprivate mutating func pendingRecordKeys(ofCalls: Bool) throws(DecodingFailure) -> [PendingAuditRecords.Key] {
-        try list(max: AnchorTrail.clearedMax) { reader throws(DecodingFailure) in try PendingAuditRecords.Key(from: &reader, isCallKey: ofCalls) }
+        try list(max: AnchorTrail.clearedMax) { reader throws(DecodingFailure) in
+            try PendingAuditRecords.Key(from: &reader, isCallKey: ofCalls)
+        }
     }
 }

@@ -22,9 +22,10 @@ package struct SwitchAudit: Equatable, Sendable {
     /// The operator, to be named in the audit records of all nodes; nil when the cluster is created.
     let author: String?
 
-    package init(isOn: Bool, by author: String?) { 
-    self.isOn = isOn
-    self.author = author }
+    package init(isOn: Bool, by author: String?) {
+        self.isOn = isOn
+        self.author = author
+    }
 }
 
 extension AuditSwitch {
@@ -42,7 +43,9 @@ extension AuditSwitch {
 
     init(reading reader: inout ByteReader) throws(DecodingFailure) {
         try reader.expect(Self.format)
-        self.init(isOn: try reader.flag(), since: try reader.timestamp(), index: try reader.number(), author: try reader.author())
+        self.init(
+            isOn: try reader.flag(), since: try reader.timestamp(), index: try reader.number(),
+            author: try reader.author())
     }
 }
 
@@ -53,7 +56,8 @@ extension StateStore {
     fileprivate func auditSwitch(in txn: borrowing some Transaction & ~Copyable) throws -> AuditSwitch? {
         guard let row = try open(tables.cluster, key: AuditSwitch.key.span.bytes, in: txn) else { return nil }
         return try decode(tables.cluster) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditSwitch(reading: &reader) }
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditSwitch(reading: &reader)
+            }
         }
     }
 }
@@ -72,7 +76,9 @@ extension SwitchAudit: StateCommand {
         bytes.write(optional: author) { $0.write($1) }
     }
 
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self.init(isOn: try reader.flag(), by: try reader.author()) }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self.init(isOn: try reader.flag(), by: try reader.author())
+    }
 
     package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         guard try transition.store.auditSwitch(in: txn)?.isOn != isOn else { return .done }

@@ -32,11 +32,14 @@ extension StateStore {
         // Order does not matter: each has its own row, and the state's hash already includes it.
         for (recordKey, entry) in deferred.pending {
             plaintext.removeAll(keepingCapacity: true)
-            PendingAuditRecords(recordKey, entry.origin, for: entry.outcome, of: entry.command, systemEvents: []).write(to: &plaintext)
+            PendingAuditRecords(recordKey, entry.origin, for: entry.outcome, of: entry.command, systemEvents: []).write(
+                to: &plaintext)
             let key = recordKey.bytes
-            try tables.audit.raw.put(key.span.bytes, byteCount: Keyring.sealedByteCount(plaintext.count), in: &txn) { row in
+            try tables.audit.raw.put(key.span.bytes, byteCount: Keyring.sealedByteCount(plaintext.count), in: &txn) {
+                row in
                 try keyring.sealRecord(
-                    plaintext.span.bytes, table: tables.audit.name, key: key.span.bytes, revision: entry.index, term: entry.keyTerm, into: row)
+                    plaintext.span.bytes, table: tables.audit.name, key: key.span.bytes, revision: entry.index,
+                    term: entry.keyTerm, into: row)
             }
         }
         deferred.pending.removeAll(keepingCapacity: true)

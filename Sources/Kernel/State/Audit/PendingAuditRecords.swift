@@ -13,10 +13,11 @@ package final class Origin: Equatable, Sendable {
     let recordCount: UInt64
     package let call: AuditRecord?
 
-    package init(node: NodeID, recordCount: UInt64, call: AuditRecord?) { 
-    self.node = node
-    self.recordCount = recordCount
-    self.call = call }
+    package init(node: NodeID, recordCount: UInt64, call: AuditRecord?) {
+        self.node = node
+        self.recordCount = recordCount
+        self.call = call
+    }
 
     /// The node and the record count are placeholders; the log that accepts the proposal fills them in.
     package convenience init(_ call: AuditRecordBuilder) {
@@ -25,7 +26,9 @@ package final class Origin: Equatable, Sendable {
         self.init(node: NodeID(0), recordCount: 0, call: record)
     }
 
-    package static func == (a: Origin, b: Origin) -> Bool { (a.node, a.recordCount, a.call) == (b.node, b.recordCount, b.call) }
+    package static func == (a: Origin, b: Origin) -> Bool {
+        (a.node, a.recordCount, a.call) == (b.node, b.recordCount, b.call)
+    }
 
     func write(to bytes: inout [UInt8]) {
         bytes.write(node.raw)
@@ -60,12 +63,14 @@ package struct PendingAuditRecords: Sendable {
         let node: NodeID
         let subject: Subject
 
-        init(node: NodeID, index: UInt64) { 
-        self.node = node
-        subject = .entry(index) }
-        package init(node: NodeID, request: AuditID) { 
-        self.node = node
-        subject = .call(request) }
+        init(node: NodeID, index: UInt64) {
+            self.node = node
+            subject = .entry(index)
+        }
+        package init(node: NodeID, request: AuditID) {
+            self.node = node
+            subject = .call(request)
+        }
 
         package var isCallKey: Bool { if case .call = subject { true } else { false } }
 

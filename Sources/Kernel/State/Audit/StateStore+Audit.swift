@@ -4,12 +4,17 @@ internal import LMDB
 package import Raft
 
 extension StateStore {
-    package func auditAnchor(of node: NodeID) throws -> AuditAnchor { try environment.read { txn in try auditAnchor(of: node, in: txn) } }
+    package func auditAnchor(of node: NodeID) throws -> AuditAnchor {
+        try environment.read { txn in try auditAnchor(of: node, in: txn) }
+    }
 
     func auditAnchor(of node: NodeID, in txn: borrowing some Transaction & ~Copyable) throws -> AuditAnchor {
-        guard let row = try open(tables.audit, key: AuditAnchor.key(node).span.bytes, in: txn) else { return AuditAnchor() }
+        guard let row = try open(tables.audit, key: AuditAnchor.key(node).span.bytes, in: txn) else {
+            return AuditAnchor()
+        }
         return try decode(tables.audit) {
-            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditAnchor(reading: &reader) }
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try AuditAnchor(reading: &reader)
+            }
         }
     }
 
@@ -18,11 +23,15 @@ extension StateStore {
         try environment.read { txn in
             var records = [PendingAuditRecords]()
             var row = [UInt8]()
-            try tables.audit.raw.forEach(prefix: PendingAuditRecords.Key.prefix(node).span.bytes, in: txn) { key, sealed in
+            try tables.audit.raw.forEach(prefix: PendingAuditRecords.Key.prefix(node).span.bytes, in: txn) {
+                key, sealed in
                 guard records.count < limit else { return .stop }
                 try keyring.openRecord(sealed, table: tables.audit.name, key: key, into: &row)
                 let recordKey = try PendingAuditRecords.Key(decoding: key)
-                records.append(try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try PendingAuditRecords.read(recordKey, from: &reader) })
+                records.append(
+                    try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in
+                        try PendingAuditRecords.read(recordKey, from: &reader)
+                    })
                 return .continue
             }
             return records

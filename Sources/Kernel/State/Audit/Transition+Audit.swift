@@ -23,11 +23,14 @@ extension Transition {
         mutation.command.value.recordSystemEvents(of: outcome, in: &self)
         if mutation.level >= .v0_8, systemEvents.isEmpty, let call = origin.call {
             let key = PendingAuditRecords.Key(node: origin.node, request: call.request)
-            deferred.pending[key] = .init(origin: origin, command: mutation.command, outcome: outcome, index: index, keyTerm: position.keyTerm)
+            deferred.pending[key] = .init(
+                origin: origin, command: mutation.command, outcome: outcome, index: index, keyTerm: position.keyTerm)
             // Hashes only the key, since the log entry and its outcome determine the row.
             recordChange(.put, tables.audit, key.bytes.span.bytes, RawSpan())
         } else if origin.call != nil || !systemEvents.isEmpty {
-            let pendingRecords = PendingAuditRecords(PendingAuditRecords.Key(node: origin.node, index: index), origin, for: outcome, of: mutation.command, systemEvents: systemEvents)
+            let pendingRecords = PendingAuditRecords(
+                PendingAuditRecords.Key(node: origin.node, index: index), origin, for: outcome, of: mutation.command,
+                systemEvents: systemEvents)
             try seal(tables.audit, key: pendingRecords.key.bytes.span.bytes, in: &txn) { pendingRecords.write(to: &$0) }
         }
     }
@@ -41,7 +44,9 @@ extension Transition {
     }
 
     /// Audits a system event of the cluster itself.
-    package mutating func recordSystemEvent(_ action: String, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil) {
+    package mutating func recordSystemEvent(
+        _ action: String, _ details: KeyValuePairs<String, String?> = [:], error: String? = nil
+    ) {
         recordSystemEvent(action, of: "conclave", details, error: error) { _ in }
     }
 
@@ -57,6 +62,7 @@ extension Transition {
         addResource(&fields)
         fields.add(.errorMessage, error)
         let id = AuditID(high: mutation.id.high, low: mutation.id.low &+ UInt64(systemEvents.count))
-        systemEvents.append(AuditRecord(fields.with(error == nil ? .ok : .failed), at: mutation.at.millisecondsSince1970, request: id))
+        systemEvents.append(
+            AuditRecord(fields.with(error == nil ? .ok : .failed), at: mutation.at.millisecondsSince1970, request: id))
     }
 }

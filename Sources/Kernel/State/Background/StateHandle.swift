@@ -52,12 +52,16 @@ package struct StateHandle: Sendable {
     /// Proposes a command and returns its outcome. Queries may not see its changes yet.
     ///
     /// - Parameter time: The mutation's time; ``now`` if nil.
-    package func propose(_ command: Command, in account: AccountID = .nobody, at time: Timestamp? = nil) async throws(ProposalFailure) -> Outcome {
+    package func propose(_ command: Command, in account: AccountID = .nobody, at time: Timestamp? = nil)
+        async throws(ProposalFailure) -> Outcome
+    {
         try await submit(mutation(command, in: account, at: time))
     }
 
     /// Proposes a command, and returns once queries see its changes.
-    package func proposeAndWait(_ command: Command, in account: AccountID = .nobody) async throws(ProposalFailure) -> Outcome {
+    package func proposeAndWait(_ command: Command, in account: AccountID = .nobody) async throws(ProposalFailure)
+        -> Outcome
+    {
         let outcome = try await propose(command, in: account)
         await waitUntilVisible()
         return outcome
@@ -67,7 +71,8 @@ package struct StateHandle: Sendable {
     ///
     /// - Returns: The number of commands that were applied, whatever their outcome.
     @discardableResult
-    package func propose(all commands: [(account: AccountID, command: Command)], at time: Timestamp? = nil) async -> Int {
+    package func propose(all commands: [(account: AccountID, command: Command)], at time: Timestamp? = nil) async -> Int
+    {
         await withTaskGroup(of: Bool.self) { group in
             for (account, command) in commands {
                 let mutation = mutation(command, in: account, at: time)
@@ -109,7 +114,9 @@ package struct StateHandle: Sendable {
     /// Like ``waitUntilVisible()``, but returns false if a full disk prevents the changes from being written.
     @discardableResult
     package func waitUntilVisibleOrStalled() async -> Bool {
-        await withCheckedContinuation { seen in visibility.whenEverythingIsVisibleOrStalled { seen.resume(returning: $0) } }
+        await withCheckedContinuation { seen in
+            visibility.whenEverythingIsVisibleOrStalled { seen.resume(returning: $0) }
+        }
     }
 
     private func passReadBarrier() async throws(ProposalFailure) {
@@ -125,5 +132,7 @@ package protocol StateVisibility: Sendable {
 }
 
 extension Applier: StateVisibility {
-    package func whenEverythingIsVisibleOrStalled(_ body: @escaping @Sendable (_ isVisible: Bool) -> Void) { whenVisibleOrStalled(nil, body) }
+    package func whenEverythingIsVisibleOrStalled(_ body: @escaping @Sendable (_ isVisible: Bool) -> Void) {
+        whenVisibleOrStalled(nil, body)
+    }
 }

@@ -29,7 +29,9 @@ final class CatchUpCache: Sendable {
             var keys: [UInt8] = []
             var end: UInt64 = logRange.upperBound
             for row in sorted {
-                if let last = places.last, last.index < row.index, 16 * places.count + keys.count > CatchUpCache.byteCountMax / 2 {
+                if let last = places.last, last.index < row.index,
+                    16 * places.count + keys.count > CatchUpCache.byteCountMax / 2
+                {
                     end = last.index
                     break
                 }
@@ -77,7 +79,9 @@ final class CatchUpCache: Sendable {
     /// - Returns: The rows of a cached scan that covers the log index, if there is one.
     func rows(for key: Key, from index: UInt64) -> Rows? {
         entries.withLock { entries in
-            guard let position = entries.firstIndex(where: { $0.rows.logRange.contains(index) && $0.key == key }) else { return nil }
+            guard let position = entries.firstIndex(where: { $0.rows.logRange.contains(index) && $0.key == key }) else {
+                return nil
+            }
             entries[position].usedAt = .now
             return entries[position].rows
         }
@@ -87,7 +91,9 @@ final class CatchUpCache: Sendable {
         entries.withLock { entries in
             entries.sort { $0.usedAt < $1.usedAt }
             entries.append(Entry(key: key, rows: rows, usedAt: .now))
-            while entries.count > Self.countMax || entries.count > 1 && entries.reduce(0, { $0 + $1.rows.byteCount }) > Self.byteCountMax {
+            while entries.count > Self.countMax
+                || entries.count > 1 && entries.reduce(0, { $0 + $1.rows.byteCount }) > Self.byteCountMax
+            {
                 entries.removeFirst()
             }
         }

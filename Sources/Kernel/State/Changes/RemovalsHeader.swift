@@ -57,7 +57,9 @@ extension RemovalsHeader {
 }
 
 extension StateStore {
-    func removals(of account: AccountID, in table: StateTable, _ txn: borrowing some Transaction & ~Copyable) throws -> RemovalsHeader {
+    func removals(of account: AccountID, in table: StateTable, _ txn: borrowing some Transaction & ~Copyable) throws
+        -> RemovalsHeader
+    {
         let key = RemovalsHeader.key(account)
         guard let row = try open(table, key: key.span.bytes, in: txn) else { return RemovalsHeader() }
         return try decode(table) { try RemovalsHeader(decoding: row.span.bytes) }
@@ -65,7 +67,8 @@ extension StateStore {
 
     /// Visits the resources of an account that were removed by log entries after `position`, oldest first.
     func forEachRemoved<Removed: ChangedResource>(
-        _: Removed.Type, of account: AccountID, after position: UInt64 = 0, in txn: borrowing some Transaction & ~Copyable,
+        _: Removed.Type, of account: AccountID, after position: UInt64 = 0,
+        in txn: borrowing some Transaction & ~Copyable,
         _ visit: (_ key: RawSpan, Removed) throws -> Step
     ) throws {
         let table = tables[Removed.removals]
@@ -78,7 +81,9 @@ extension StateStore {
     }
 
     /// Returns each account's oldest removed resource, if its retention period is over.
-    package func expiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int) throws -> [Removed] {
+    package func expiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, by time: Timestamp, limit: Int) throws
+        -> [Removed]
+    {
         let table = tables[Removed.removals]
         return try environment.read { txn in
             var expired = [Removed]()
@@ -86,7 +91,9 @@ extension StateStore {
             while expired.count < limit {
                 var next: AccountID?
                 try table.raw.forEach(from: start, in: txn) { key, _ in
-                    next = try decode(table) { try ByteReader.decode(key) { reader throws(DecodingFailure) in try reader.account() } }
+                    next = try decode(table) {
+                        try ByteReader.decode(key) { reader throws(DecodingFailure) in try reader.account() }
+                    }
                     return .stop
                 }
                 guard let account = next else { break }
@@ -102,17 +109,23 @@ extension StateStore {
 }
 
 extension ChangedResource {
-    fileprivate func isExpired(at time: Timestamp) -> Bool { changedAt.adding(milliseconds: RemovalsHeader.retentionMilliseconds) <= time }
+    fileprivate func isExpired(at time: Timestamp) -> Bool {
+        changedAt.adding(milliseconds: RemovalsHeader.retentionMilliseconds) <= time
+    }
 }
 
 /// Maintains the removal records that watchers need.
 extension Transition {
     /// Records that this transition removes a resource, and notifies its watchers.
-    package mutating func recordRemoval<Removed: ChangedResource>(removed: Removed, number: UInt64, in txn: inout WriteTransaction) throws {
+    package mutating func recordRemoval<Removed: ChangedResource>(
+        removed: Removed, number: UInt64, in txn: inout WriteTransaction
+    ) throws {
         let table = tables[Removed.removals]
         let account = removed.resource.account
         var removals = try store.removals(of: account, in: table, txn)
-        if removals.count >= RemovalsHeader.countMax { try prune(Removed.self, from: &removals, of: account, limit: 1, in: &txn) { _ in true } }
+        if removals.count >= RemovalsHeader.countMax {
+            try prune(Removed.self, from: &removals, of: account, limit: 1, in: &txn) { _ in true }
+        }
         let key = RemovalsHeader.key(account, index: index, number: number)
         try seal(table, key: key.span.bytes, in: &txn) { removed.encode(to: &$0) }
         removals.count += 1
@@ -121,18 +134,23 @@ extension Transition {
     }
 
     /// Prunes the expired removal records of the mutation's account.
-    package mutating func pruneExpiredRemovals<Removed: ChangedResource>(of kind: Removed.Type, in txn: inout WriteTransaction) throws {
+    package mutating func pruneExpiredRemovals<Removed: ChangedResource>(
+        of kind: Removed.Type, in txn: inout WriteTransaction
+    ) throws {
         let table = tables[Removed.removals]
         let account = mutation.account
         let now = mutation.at
         let known = try store.removals(of: account, in: table, txn)
         var removals = known
-        try prune(kind, from: &removals, of: account, limit: RemovalsHeader.prunedPerEntryMax, in: &txn) { $0.isExpired(at: now) }
+        try prune(kind, from: &removals, of: account, limit: RemovalsHeader.prunedPerEntryMax, in: &txn) {
+            $0.isExpired(at: now)
+        }
         if removals != known { try save(removals, of: account, in: table, &txn) }
     }
 
     private mutating func prune<Removed: ChangedResource>(
-        _ kind: Removed.Type, from removals: inout RemovalsHeader, of account: AccountID, limit: Int, in txn: inout WriteTransaction,
+        _ kind: Removed.Type, from removals: inout RemovalsHeader, of account: AccountID, limit: Int,
+        in txn: inout WriteTransaction,
         while isDue: (Removed) -> Bool
     ) throws {
         var due: [(key: [UInt8], index: UInt64)] = []
@@ -148,7 +166,9 @@ extension Transition {
         }
     }
 
-    private mutating func save(_ removals: RemovalsHeader, of account: AccountID, in table: StateTable, _ txn: inout WriteTransaction) throws {
+    private mutating func save(
+        _ removals: RemovalsHeader, of account: AccountID, in table: StateTable, _ txn: inout WriteTransaction
+    ) throws {
         let key = RemovalsHeader.key(account)
         try seal(table, key: key.span.bytes, in: &txn) { removals.encode(to: &$0) }
     }

@@ -14,9 +14,10 @@ package protocol WatchedResources: Equatable, Sendable {
     /// keys too.
     ///
     /// - Parameter prefixes: Name prefixes, all in one account.
-    /// - Parameter reach: Excludes what a caller with this `CallerPolicies.allowedResourcePrefixes(of:)` cannot read. Nil excludes
-    ///   nothing.
-    static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws -> [[UInt8]]
+    /// - Parameter reach: Excludes what a caller with this `CallerPolicies.allowedResourcePrefixes(of:)` cannot read.
+    ///   Nil excludes nothing.
+    static func keys(startingWith prefixes: [ResourceKey], within reach: Set<[UInt8]>?, in store: StateStore) throws
+        -> [[UInt8]]
     static func change(at key: [UInt8], in store: StateStore, _ txn: borrowing ReadTransaction) throws -> Change?
 
     var filter: ResourceFilter { get }
@@ -45,7 +46,8 @@ extension StateStore {
     /// - Parameter reach: See ``WatchedResources/keys(startingWith:within:in:)``.
     /// - Parameter costMax: The search's budget, roughly in microseconds.
     package func changes<Watched: WatchedResources>(
-        of watched: Watched, after position: UInt64, through end: UInt64, limit: Int, reach: Set<[UInt8]>? = nil, costMax: Int = .max
+        of watched: Watched, after position: UInt64, through end: UInt64, limit: Int, reach: Set<[UInt8]>? = nil,
+        costMax: Int = .max
     ) throws -> Changes<Watched.Change> {
         guard position < end else { return .found([], through: position) }
         guard !watched.filter.isEmpty else { return .found([], through: end) }
@@ -58,13 +60,22 @@ extension StateStore {
         let cached = changed == nil ? changeFeed.catchUps.rows(for: key, from: position + 1) : nil
         let entries = position + 1...min(end, cached?.logRange.upperBound ?? end)
         // Long name prefixes may map to the same key prefix, hence the set.
-        let keyPrefixes = cached != nil || filter.prefixes.isEmpty ? [] : Set(try Watched.keys(startingWith: filter.prefixes, within: reach, in: self))
+        let keyPrefixes =
+            cached != nil || filter.prefixes.isEmpty
+            ? [] : Set(try Watched.keys(startingWith: filter.prefixes, within: reach, in: self))
         return try environment.read { txn in
-            var search = ChangeSearch(store: self, watched: watched, logRange: entries, limit: limit, remainingBudget: costMax)
+            var search = ChangeSearch(
+                store: self, watched: watched, logRange: entries, limit: limit, remainingBudget: costMax)
             do {
                 guard try search.findRemoved(filter, in: txn) else { return .pruned }
-                if let cached { search.rows = cached.rows(in: entries, limit: limit) } else { try search.findRows(filter, under: keyPrefixes, in: txn) }
-                if changed == nil, cached == nil, search.rows.count > limit || costMax - search.remainingBudget > SearchCost.cacheThreshold {
+                if let cached {
+                    search.rows = cached.rows(in: entries, limit: limit)
+                } else {
+                    try search.findRows(filter, under: keyPrefixes, in: txn)
+                }
+                if changed == nil, cached == nil,
+                    search.rows.count > limit || costMax - search.remainingBudget > SearchCost.cacheThreshold
+                {
                     changeFeed.catchUps.insert(CatchUpCache.Rows(search.rows, in: entries), for: key)
                 }
                 return try search.page(in: txn)
@@ -113,7 +124,9 @@ private struct ChangeSearch<Watched: WatchedResources> {
     }
 
     /// - Parameter keyPrefixes: The key prefixes that correspond to the filter's name prefixes.
-    mutating func findRows(_ filter: ResourceFilter, under keyPrefixes: Set<[UInt8]>, in txn: borrowing ReadTransaction) throws {
+    mutating func findRows(_ filter: ResourceFilter, under keyPrefixes: Set<[UInt8]>, in txn: borrowing ReadTransaction)
+        throws
+    {
         let table = store.tables[Watched.table].raw
         let byPrefix = ResourceFilter(names: [], prefixes: filter.prefixes)
         for resource in filter.names where !byPrefix.matches(resource) {
@@ -131,9 +144,12 @@ private struct ChangeSearch<Watched: WatchedResources> {
 
     private mutating func findRemoved(of account: AccountID, in txn: borrowing ReadTransaction) throws {
         var count = 0
-        try store.forEachRemoved(Watched.Change.self, of: account, after: logRange.lowerBound - 1, in: txn) { _, change in
+        try store.forEachRemoved(Watched.Change.self, of: account, after: logRange.lowerBound - 1, in: txn) {
+            _, change in
             try spend(SearchCost.decryptRow)
-            guard logRange.contains(change.index), count < limit || change.index == removed.last?.index else { return .stop }
+            guard logRange.contains(change.index), count < limit || change.index == removed.last?.index else {
+                return .stop
+            }
             guard watched.includes(change) else { return .continue }
             removed.append(change)
             count += 1
@@ -148,7 +164,9 @@ private struct ChangeSearch<Watched: WatchedResources> {
         guard store.keyring.recordRevision(sealed) ?? .max >= logRange.lowerBound else { return }
         try spend(SearchCost.decryptRow)
         let row = try store.keyring.openRecord(sealed, table: store.tables[Watched.table].name, key: key)
-        let changeIndex = try store.decode(store.tables[Watched.table]) { try watched.changeIndex(ofRow: row.span.bytes) }
+        let changeIndex = try store.decode(store.tables[Watched.table]) {
+            try watched.changeIndex(ofRow: row.span.bytes)
+        }
         guard let changeIndex, logRange.contains(changeIndex) else { return }
         rows.append((changeIndex, key.withUnsafeBytes { [UInt8]($0) }))
     }
@@ -159,9 +177,12 @@ private struct ChangeSearch<Watched: WatchedResources> {
         try spend(min(indexes.count, limit) * SearchCost.loadChange)
         // One log entry may remove a resource and create another with the same name, so removals come first.
         var changes = removed.filter { $0.index <= through }
-        for key in Set(rows.filter { $0.index <= through }.map(\.key)).sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+        for key in Set(rows.filter { $0.index <= through }.map(\.key)).sorted(by: { $0.lexicographicallyPrecedes($1) })
+        {
             // A row from the cache may have changed again. It then belongs to a later page.
-            if let change = try Watched.change(at: key, in: store, txn), change.index <= through { changes.append(change) }
+            if let change = try Watched.change(at: key, in: store, txn), change.index <= through {
+                changes.append(change)
+            }
         }
         return .found(changes.sorted { $0.index < $1.index }, through: through)
     }

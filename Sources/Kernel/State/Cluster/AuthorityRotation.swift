@@ -116,10 +116,13 @@ extension ByteReader {
     mutating func authorityCommand() throws(DecodingFailure) -> AuthorityCommand {
         guard let tag = AuthorityCommandTag(rawValue: try number()) else { throw .unknownValue }
         switch tag {
-        case .begin: return .begin(nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
+        case .begin:
+            return .begin(
+                nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
         case .advance: return .advance(from: try number(), nextNode: NodeID(try number()))
         case .confirm: return .confirm(pairedCluster: try clusterName(), bundle: try digest())
-        case .trustPairedCluster: return .trustPairedCluster(try clusterName(), authoritiesPEM: try certificates(), replacing: try digest())
+        case .trustPairedCluster:
+            return .trustPairedCluster(try clusterName(), authoritiesPEM: try certificates(), replacing: try digest())
         }
     }
 
@@ -127,15 +130,21 @@ extension ByteReader {
         guard let tag = PhaseTag(rawValue: try number()) else { throw .unknownValue }
         let phase: AuthorityRotation.Phase
         switch tag {
-        case .trusting: phase = .trusting(nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
+        case .trusting:
+            phase = .trusting(
+                nextPEM: try certificates(), sealedNextKey: try field(max: StateLimits.sealedPrivateKeyBytesMax))
         case .switching: phase = .switching(formerPEM: try certificates())
         case .dropping: phase = .dropping
         }
         return AuthorityRotation(
             phase: phase, since: try number(),
-            confirmedBy: try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in try reader.text(max: StateLimits.clusterIDBytesMax) })
+            confirmedBy: try list(max: Int(UInt16.max)) { reader throws(DecodingFailure) in
+                try reader.text(max: StateLimits.clusterIDBytesMax)
+            })
     }
 
     private mutating func clusterName() throws(DecodingFailure) -> String { try text(max: StateLimits.regionBytesMax) }
-    private mutating func certificates() throws(DecodingFailure) -> String { try text(max: StateLimits.certificateBytesMax) }
+    private mutating func certificates() throws(DecodingFailure) -> String {
+        try text(max: StateLimits.certificateBytesMax)
+    }
 }

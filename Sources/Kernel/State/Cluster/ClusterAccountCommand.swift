@@ -27,7 +27,9 @@ extension ClusterAccountCommand: StateCommand {
     }
 
     package var level: FeatureLevel { .v0_9 }
-    package func effects(in schema: Schema) -> CommandEffects { CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer) }
+    package func effects(in schema: Schema) -> CommandEffects {
+        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
+    }
     package var revocation: Revocation? { account == nil ? .credential : nil }
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
@@ -40,7 +42,9 @@ extension ClusterAccountCommand: StateCommand {
             try transition.delete(table, key: key.span.bytes, in: &txn)
             return .done
         }
-        guard try transition.tables.accounts.raw.contains(StateKeys.account(account).span.bytes, in: txn) else { throw StoreFailure.accountNotFound }
+        guard try transition.tables.accounts.raw.contains(StateKeys.account(account).span.bytes, in: txn) else {
+            throw StoreFailure.accountNotFound
+        }
         var row: [UInt8] = []
         row.write(account)
         try transition.seal(table, key: key.span.bytes, plaintext: row.span.bytes, in: &txn)
@@ -60,8 +64,12 @@ extension StateStore {
     /// Returns the cluster account; nil unless the operator has set one.
     package func clusterAccount() throws -> AccountID? {
         try environment.read { txn in
-            guard let row = try open(tables.cluster, key: StateKeys.clusterAccount.span.bytes, in: txn) else { return nil }
-            return try decode(tables.cluster) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.account() } }
+            guard let row = try open(tables.cluster, key: StateKeys.clusterAccount.span.bytes, in: txn) else {
+                return nil
+            }
+            return try decode(tables.cluster) {
+                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.account() }
+            }
         }
     }
 }

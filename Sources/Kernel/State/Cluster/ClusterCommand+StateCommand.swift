@@ -29,7 +29,8 @@ extension ClusterCommand: StateCommand {
 
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
-        case .authority(.begin), .authority(.advance): CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .withSync)
+        case .authority(.begin), .authority(.advance):
+            CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .withSync)
         case .authority(.confirm), .authority(.trustPairedCluster): .none
         case .createCluster, .createJoinToken, .admitNode, .updateNode, .removeNode, .refound: .none
         }
@@ -39,7 +40,9 @@ extension ClusterCommand: StateCommand {
         switch self {
         case .removeNode: .credential
         case .authority(.confirm), .authority(.trustPairedCluster): .fromPairedCluster
-        case .authority(.begin), .authority(.advance), .createCluster, .createJoinToken, .admitNode, .updateNode, .refound: nil
+        case .authority(.begin), .authority(.advance), .createCluster, .createJoinToken, .admitNode, .updateNode,
+            .refound:
+            nil
         }
     }
 
@@ -50,18 +53,25 @@ extension ClusterCommand: StateCommand {
 
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
 
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .admitNode(_, let new):
-            if case .node(let id) = outcome { transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"]) }
+            if case .node(let id) = outcome {
+                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "address": "\(new.peerAddress)"])
+            }
         case .updateNode(let update):
             transition.recordSystemEvent(
                 update.keys == nil ? "NodeUpdated" : "NodeKeyChanged",
                 ["node": "\(update.id)", "address": update.peerAddress?.description, "version": update.version])
         case .refound(let founder):
-            if case .node(let id) = outcome { transition.recordSystemEvent(founder.isNewcomer ? "ClusterRestored" : "ClusterRecovered", ["node": "\(id)"]) }
+            if case .node(let id) = outcome {
+                transition.recordSystemEvent(
+                    founder.isNewcomer ? "ClusterRestored" : "ClusterRecovered", ["node": "\(id)"])
+            }
         case .createCluster, .createJoinToken, .removeNode, .authority: break
         }
     }

@@ -8,10 +8,11 @@ package struct PairedCluster: Equatable, Sendable {
     /// Whether the operator has paused deliveries to that cluster.
     package let isPaused: Bool
 
-    package init(name: String, clusterID: String, isPaused: Bool) { 
-    self.name = name
-    self.clusterID = clusterID
-    self.isPaused = isPaused }
+    package init(name: String, clusterID: String, isPaused: Bool) {
+        self.name = name
+        self.clusterID = clusterID
+        self.isPaused = isPaused
+    }
 }
 
 /// The observer that keeps the records of paired clusters. A schema without this observer has no paired clusters.
@@ -23,7 +24,9 @@ package protocol PairedClusters: StateObserver {
     func clusterID(of name: String, in transition: Transition, _ txn: borrowing WriteTransaction) throws -> String
 
     /// Applies ``AuthorityCommand/trustPairedCluster(_:authoritiesPEM:replacing:)``.
-    func trust(_ pem: String, for name: String, replacing known: Digest, in transition: inout Transition, _ txn: inout WriteTransaction) throws
+    func trust(
+        _ pem: String, for name: String, replacing known: Digest, in transition: inout Transition,
+        _ txn: inout WriteTransaction) throws
 
     /// See ``StateStore/followers(below:)``.
     func followers(below level: FeatureLevel, in store: StateStore) throws -> [String]
@@ -33,7 +36,9 @@ package protocol PairedClusters: StateObserver {
 }
 
 extension StateStore {
-    package func pairedClusters() throws -> [PairedCluster] { try environment.read { txn in try pairedClusters(in: txn) } }
+    package func pairedClusters() throws -> [PairedCluster] {
+        try environment.read { txn in try pairedClusters(in: txn) }
+    }
 
     func pairedClusters(in txn: borrowing some Transaction & ~Copyable) throws -> [PairedCluster] {
         guard let paired = schema.pairedClusters else { return [] }
@@ -42,8 +47,12 @@ extension StateStore {
 
     /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
     /// `level`.
-    package func followers(below level: FeatureLevel) throws -> [String] { try schema.pairedClusters?.followers(below: level, in: self) ?? [] }
+    package func followers(below level: FeatureLevel) throws -> [String] {
+        try schema.pairedClusters?.followers(below: level, in: self) ?? []
+    }
 
     /// If a command was refused because the account must be changed in a paired cluster, returns that cluster's name.
-    package func accountHome(namedBy failure: StoreFailure) -> String? { schema.pairedClusters?.accountHome(namedBy: failure) }
+    package func accountHome(namedBy failure: StoreFailure) -> String? {
+        schema.pairedClusters?.accountHome(namedBy: failure)
+    }
 }

@@ -49,6 +49,8 @@ extension PodTrust {
 extension ByteReader {
     fileprivate mutating func podTrust() throws(DecodingFailure) -> PodTrust {
         func claim() throws(DecodingFailure) -> String { try text(max: StateLimits.podClaimBytesMax) }
-        return PodTrust(issuer: try claim(), audience: try claim(), subject: try claim(), keySet: try text(max: StateLimits.podKeySetBytesMax))
+        return PodTrust(
+            issuer: try claim(), audience: try claim(), subject: try claim(),
+            keySet: try text(max: StateLimits.podKeySetBytesMax))
     }
 }

@@ -64,14 +64,17 @@ extension PodsCommand: StateCommand {
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
 
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {
         switch self {
         case .trust: break
         case .admit(let pod):
             if case .node(let id) = outcome {
-                transition.recordSystemEvent("NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
+                transition.recordSystemEvent(
+                    "NodeJoined", ["node": "\(id)", "pod": pod.node.name, "replaces": pod.lost?.description])
             }
         }
     }
@@ -113,7 +116,10 @@ extension ByteReader {
         case .admit:
             let node = try newNode()
             let trust = try digest()
-            return .admit(AdmitPod(node: node, trust: trust, lost: try optional { reader throws(DecodingFailure) in NodeID(try reader.number()) }))
+            return .admit(
+                AdmitPod(
+                    node: node, trust: trust,
+                    lost: try optional { reader throws(DecodingFailure) in NodeID(try reader.number()) }))
         }
     }
 }

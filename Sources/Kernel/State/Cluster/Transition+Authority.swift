@@ -12,7 +12,9 @@ extension Transition {
         case .begin(let next, let key):
             // A key rotation may already have swept this row, and would not revisit it to reseal a CA key from an older
             // key term.
-            guard record.rotation == nil, Keyring.term(ofRecord: key.span.bytes) == position.keyTerm else { throw StoreFailure.expired }
+            guard record.rotation == nil, Keyring.term(ofRecord: key.span.bytes) == position.keyTerm else {
+                throw StoreFailure.expired
+            }
             record.rotation = AuthorityRotation(phase: .trusting(nextPEM: next, sealedNextKey: key), since: index)
             recordSystemEvent("NewAuthorityTrusted")
         case .advance(let since, let nextNode):
@@ -34,10 +36,13 @@ extension Transition {
         return .done
     }
 
-    private mutating func advance(_ rotation: AuthorityRotation, of record: inout ClusterRecord, in txn: inout WriteTransaction) throws {
+    private mutating func advance(
+        _ rotation: AuthorityRotation, of record: inout ClusterRecord, in txn: inout WriteTransaction
+    ) throws {
         switch rotation.phase {
         case .trusting(let next, let key):
-            record.rotation = AuthorityRotation(phase: .switching(formerPEM: record.authorityPEM), since: index, confirmedBy: rotation.confirmedBy)
+            record.rotation = AuthorityRotation(
+                phase: .switching(formerPEM: record.authorityPEM), since: index, confirmedBy: rotation.confirmedBy)
             record.authorityPEM = next
             record.sealedAuthorityKey = key
             // Unused tokens pin the old CA, and an old snapshot contains enough to use such a token or to deceive its
@@ -71,6 +76,7 @@ extension ClusterRecord {
         let (table, key) = Self.authorityKeyPlace
         sealedAuthorityKey = try keyring.resealRecord(sealedAuthorityKey, table: table, key: key, term: term)
         guard case .trusting(let next, let sealed) = rotation?.phase else { return }
-        rotation?.phase = .trusting(nextPEM: next, sealedNextKey: try keyring.resealRecord(sealed, table: table, key: key, term: term))
+        rotation?.phase = .trusting(
+            nextPEM: next, sealedNextKey: try keyring.resealRecord(sealed, table: table, key: key, term: term))
     }
 }

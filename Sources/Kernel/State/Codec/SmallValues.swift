@@ -32,7 +32,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    package mutating func digest() throws(DecodingFailure) -> Digest { Digest(bytes32: try take(Digest.byteCount).bytes) }
+    package mutating func digest() throws(DecodingFailure) -> Digest {
+        Digest(bytes32: try take(Digest.byteCount).bytes)
+    }
 
     package mutating func timestamp() throws(DecodingFailure) -> Timestamp {
         let milliseconds = try number(Int64.self)
@@ -54,7 +56,9 @@ extension ByteReader {
         return account
     }
 
-    package mutating func tagKey() throws(DecodingFailure) -> TagKey { TagKey(try text(max: StateLimits.tagKeyBytesMax)) }
+    package mutating func tagKey() throws(DecodingFailure) -> TagKey {
+        TagKey(try text(max: StateLimits.tagKeyBytesMax))
+    }
 
     package mutating func tag() throws(DecodingFailure) -> Tag {
         Tag(key: try tagKey(), value: try text(max: StateLimits.tagValueBytesMax))

@@ -14,7 +14,9 @@ package enum AccountCommand: Equatable, Sendable {
 extension Command {
     package static var createAccount: Command { Command(AccountCommand.create) }
     package static func putAccessKey(_ key: PutAccessKey) -> Command { Command(AccountCommand.putAccessKey(key)) }
-    package static func changeIdentities(_ change: ChangeIdentities) -> Command { Command(AccountCommand.changeIdentities(change)) }
+    package static func changeIdentities(_ change: ChangeIdentities) -> Command {
+        Command(AccountCommand.changeIdentities(change))
+    }
 }
 
 package struct PutAccessKey: Equatable, Sendable {
@@ -46,7 +48,9 @@ extension AccountCommand: StateCommand {
         case .putAccessKey: self = .putAccessKey(try reader.putAccessKey())
         case .changeIdentities:
             let basis = try reader.accessBasis()
-            let rows = try reader.list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() }
+            let rows = try reader.list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
+                try reader.identityRow()
+            }
             self = .changeIdentities(ChangeIdentities(basis: basis, rows: rows))
         case nil: throw .unknownValue
         }
@@ -75,7 +79,8 @@ extension AccountCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects {
         switch self {
         case .create: CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .whenDue)
-        case .putAccessKey, .changeIdentities: CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
+        case .putAccessKey, .changeIdentities:
+            CommandEffects(resource: nil, others: [], rights: .ofAccount, commit: .beforeAnswer)
         }
     }
 
@@ -94,7 +99,10 @@ extension AccountCommand: StateCommand {
         case .create: []
         case .putAccessKey(let key): WrappedKey.all([key.wrappedSecret], in: .accessKeys)
         case .changeIdentities(let change):
-            change.rows.flatMap { WrappedKey.all($0.wrappedSecrets, in: .identities, key: StateKeys.identity(account: account, $0.key).array) }
+            change.rows.flatMap {
+                WrappedKey.all(
+                    $0.wrappedSecrets, in: .identities, key: StateKeys.identity(account: account, $0.key).array)
+            }
         }
     }
 
@@ -128,11 +136,13 @@ extension ByteWriter {
 extension ByteReader {
     package mutating func putAccessKey() throws(DecodingFailure) -> PutAccessKey {
         PutAccessKey(
-            id: try text(max: StateLimits.accessKeyIDBytesMax), wrappedSecret: try field(max: StateLimits.wrappedCredentialBytesMax), isActive: try flag())
+            id: try text(max: StateLimits.accessKeyIDBytesMax),
+            wrappedSecret: try field(max: StateLimits.wrappedCredentialBytesMax), isActive: try flag())
     }
 
     package mutating func identityRow() throws(DecodingFailure) -> ChangeIdentities.Row {
         ChangeIdentities.Row(
-            key: try field(max: StateLimits.identityKeyBytesMax), content: try optional { reader throws(DecodingFailure) in try reader.field() })
+            key: try field(max: StateLimits.identityKeyBytesMax),
+            content: try optional { reader throws(DecodingFailure) in try reader.field() })
     }
 }

@@ -59,10 +59,14 @@ package final class AccountJournal: Sendable {
 
     /// Returns a superset of the rows of one type that differ between two revisions; nil if the journal does not cover
     /// that range.
-    package func rows<Row: Hashable & Sendable>(_: Row.Type, of account: AccountID, after old: UInt64, through new: UInt64) -> Set<Row>? {
+    package func rows<Row: Hashable & Sendable>(
+        _: Row.Type, of account: AccountID, after old: UInt64, through new: UInt64
+    ) -> Set<Row>? {
         guard old != new else { return [] }
         return accounts.withLock { accounts -> Set<Row>? in
-            guard let history = accounts[account], history.oldest <= old, old < new, new <= history.newest else { return nil }
+            guard let history = accounts[account], history.oldest <= old, old < new, new <= history.newest else {
+                return nil
+            }
             return Set(history.rows.reversed().prefix(while: { $0.index > old }).compactMap { $0.row as? Row })
         }
     }
@@ -74,7 +78,9 @@ package final class AccountJournal: Sendable {
     }
 
     /// Returns the account's conflicts since this node started, regardless of which node proposed the entries.
-    package func conflicts(in account: AccountID) -> Conflicts { accounts.withLock { $0[account]?.conflicts ?? Conflicts() } }
+    package func conflicts(in account: AccountID) -> Conflicts {
+        accounts.withLock { $0[account]?.conflicts ?? Conflicts() }
+    }
 
     private func update(_ account: AccountID, _ change: (inout History) -> Void) {
         accounts.withLock { change(&$0[account, default: History()]) }

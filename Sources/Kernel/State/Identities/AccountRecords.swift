@@ -28,7 +28,8 @@ extension StoredAccessKey {
             try reader.expect(Self.format)
             return StoredAccessKey(
                 id: try reader.text(max: StateLimits.accessKeyIDBytesMax), account: try reader.account(),
-                wrappedSecret: try reader.field(max: StateLimits.wrappedCredentialBytesMax), isActive: try reader.flag(),
+                wrappedSecret: try reader.field(max: StateLimits.wrappedCredentialBytesMax),
+                isActive: try reader.flag(),
                 createdAt: try reader.timestamp())
         }
     }

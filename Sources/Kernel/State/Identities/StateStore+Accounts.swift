@@ -40,7 +40,9 @@ extension StateStore {
     }
 
     package func accessKey(_ id: String, in txn: borrowing some Transaction & ~Copyable) throws -> StoredAccessKey? {
-        guard let plaintext = try open(tables.accessKeys, key: StateKeys.accessKey(id).span.bytes, in: txn) else { return nil }
+        guard let plaintext = try open(tables.accessKeys, key: StateKeys.accessKey(id).span.bytes, in: txn) else {
+            return nil
+        }
         return try decode(tables.accessKeys) { try StoredAccessKey(decoding: plaintext.span.bytes) }
     }
 }

@@ -50,12 +50,14 @@ extension StateStore {
     package func identityChanges(of account: AccountID, after revision: UInt64) throws -> IdentityChanges? {
         try environment.read { txn -> IdentityChanges? in
             guard let newest = try accessRevision(of: account, in: txn),
-                let changed = journal.rows(AccountJournal.IdentityRow.self, of: account, after: revision, through: newest)
+                let changed = journal.rows(
+                    AccountJournal.IdentityRow.self, of: account, after: revision, through: newest)
             else { return nil }
             var rows: [ChangeIdentities.Row] = []
             for name in changed.map(\.key) {
                 let key = StateKeys.identity(account: account, name)
-                rows.append(ChangeIdentities.Row(key: name, content: try open(tables.identities, key: key.span.bytes, in: txn)))
+                rows.append(
+                    ChangeIdentities.Row(key: name, content: try open(tables.identities, key: key.span.bytes, in: txn)))
             }
             return IdentityChanges(revision: newest, appliedIndex: try position(in: txn).appliedIndex, rows: rows)
         }
@@ -72,9 +74,12 @@ extension StateStore {
 
     /// Returns the account's revision; see ``AccessBasis``. The account's row is rewritten whenever anything in the
     /// account changes, so this is that row's revision.
-    package func accessRevision(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64? {
+    package func accessRevision(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> UInt64?
+    {
         guard let row = try tables.accounts.raw.get(StateKeys.account(account).span.bytes, in: txn) else { return nil }
-        guard let revision = keyring.recordRevision(row) else { throw StoreError.corrupted(table: tables.accounts.name) }
+        guard let revision = keyring.recordRevision(row) else {
+            throw StoreError.corrupted(table: tables.accounts.name)
+        }
         return revision
     }
 }

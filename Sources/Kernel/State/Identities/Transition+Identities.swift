@@ -11,12 +11,16 @@ extension Transition {
         if mutation.level < .v0_5, try store.level(in: txn) >= .v0_5 { throw StoreFailure.accessChanged }
         for basis in permit.accounts { try check(basis, in: txn) }
         // If the resource no longer exists, the command itself reports that.
-        guard let known = permit.resourceFingerprint, let current = try mutation.command.value.resourceFingerprint(in: self, txn) else { return }
+        guard let known = permit.resourceFingerprint,
+            let current = try mutation.command.value.resourceFingerprint(in: self, txn)
+        else { return }
         guard current == known else { throw StoreFailure.accessChanged }
     }
 
     package func check(_ basis: AccessBasis, in txn: borrowing WriteTransaction) throws {
-        guard let revision = try store.accessRevision(of: basis.account, in: txn) else { throw StoreFailure.accountNotFound }
+        guard let revision = try store.accessRevision(of: basis.account, in: txn) else {
+            throw StoreFailure.accountNotFound
+        }
         guard revision == basis.revision else {
             let effects = mutation.command.value.effects(in: store.schema)
             store.journal.recordConflict(in: basis.account, isAccountChange: effects.changesAccount(at: mutation.level))
@@ -26,7 +30,9 @@ extension Transition {
 
     mutating func changeIdentities(_ change: ChangeIdentities, in txn: inout WriteTransaction) throws -> Outcome {
         try check(change.basis, in: txn)
-        if change.rows.contains(where: { ChangeIdentities.isShared($0.key) }) { try notifyObservers(.accountWillChange, in: &txn) }
+        if change.rows.contains(where: { ChangeIdentities.isShared($0.key) }) {
+            try notifyObservers(.accountWillChange, in: &txn)
+        }
         try write(change.rows, in: &txn)
         return .done
     }
@@ -41,7 +47,9 @@ extension Transition {
                 try delete(tables.identities, key: key.span.bytes, in: &txn)
             }
         }
-        if rows.contains(where: { ChangeIdentities.isShared($0.key) }) { try notifyObservers(.accountChanged, in: &txn) }
+        if rows.contains(where: { ChangeIdentities.isShared($0.key) }) {
+            try notifyObservers(.accountChanged, in: &txn)
+        }
         try advanceAccountRevision(in: &txn)
     }
 

@@ -56,13 +56,16 @@ package final class Applier: Sendable {
         package var hashed: @Sendable (UInt64, Digest) -> Void
         /// Called with the checksum of all rows after an entry: at each commit, and every few seconds at an entry that
         /// is the same on all nodes.
-        package var checksummed: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = { _, _, _ in }
+        package var checksummed: @Sendable (_ index: UInt64, _ checksum: UInt64, _ isPeriodic: Bool) -> Void = {
+            _, _, _ in
+        }
         /// Called when applying has failed permanently. Returns true if it has handled the cause; otherwise the failure
         /// is fatal. Unlike the other callbacks, it may block.
         package var handleFailure: @Sendable (any Error) -> Bool = { _ in false }
 
         package init(
-            applied: @escaping @Sendable (ProposalID, Outcome) -> Void = { _, _ in }, advanced: @escaping @Sendable () -> Void = {},
+            applied: @escaping @Sendable (ProposalID, Outcome) -> Void = { _, _ in },
+            advanced: @escaping @Sendable () -> Void = {},
             hashed: @escaping @Sendable (UInt64, Digest) -> Void = { _, _ in }
         ) {
             self.applied = applied
@@ -123,7 +126,8 @@ package final class Applier: Sendable {
         let worker = WorkerThread("apply") { [unowned self] in
             // `unowned` is safe, since `close` joins this thread before the last reference is released.
             do {
-                var loop = ApplyLoop(stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
+                var loop = ApplyLoop(
+                    stateMachine: stateMachine, lastCommitted: appliedIndex, logger: logger, owner: self)
                 try loop.run()
             } catch {
                 if !listener.handleFailure(error) { fatal("the state cannot be written: \(error)") }
@@ -216,11 +220,14 @@ package final class Applier: Sendable {
 
     /// Whether a read transaction that starts now shows every applied access date. Other reads do not wait for access
     /// dates.
-    package var areAccessDatesVisible: Bool { accessDatesIndex.load(ordering: .sequentiallyConsistent) <= visibility.visibleIndex }
+    package var areAccessDatesVisible: Bool {
+        accessDatesIndex.load(ordering: .sequentiallyConsistent) <= visibility.visibleIndex
+    }
 
     /// Like ``whenEverythingIsVisible(_:)``, for one resource or, if `resource` is nil, for all changes. Does not wait
     /// out a full disk, which may last indefinitely: `body` gets false instead.
-    package func whenVisibleOrStalled(_ resource: ResourceKey?, _ body: @escaping @Sendable (_ isVisible: Bool) -> Void) {
+    package func whenVisibleOrStalled(_ resource: ResourceKey?, _ body: @escaping @Sendable (_ isVisible: Bool) -> Void)
+    {
         if visibility.isVisible(resource) { return body(true) }
         switch visibility.wait(for: resource, { body(true) }, onStall: { body(false) }) {
         case .notNeeded: body(true)
@@ -282,7 +289,9 @@ package final class Applier: Sendable {
         if let (mutation, effects) = change {
             // Order matters: a reader that sees the permission change must also wait for its commit, or it would cache
             // the old permissions as current.
-            visibility.applied(index, touching: effects.resource.map { ResourceKey(account: mutation.account, name: $0) }, effects.others)
+            visibility.applied(
+                index, touching: effects.resource.map { ResourceKey(account: mutation.account, name: $0) },
+                effects.others)
             invalidatePermissions(at: index, by: effects, at: mutation.level)
             if effects.commit == .accessDates { accessDatesIndex.store(index, ordering: .sequentiallyConsistent) }
         } else {
@@ -308,7 +317,9 @@ package final class Applier: Sendable {
     }
     func notifyApplied(_ mutation: Mutation, _ outcome: Outcome) { listener.applied(mutation.id, outcome) }
     func notifyHash(_ hash: Digest, at index: UInt64) { listener.hashed(index, hash) }
-    func notifyChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) { listener.checksummed(index, checksum, isPeriodic) }
+    func notifyChecksum(_ checksum: UInt64, at index: UInt64, isPeriodic: Bool = false) {
+        listener.checksummed(index, checksum, isPeriodic)
+    }
 
     func notifyAdvanced() {
         if !isNotificationPending.exchange(true, ordering: .sequentiallyConsistent) { listener.advanced() }

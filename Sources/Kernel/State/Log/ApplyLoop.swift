@@ -75,9 +75,13 @@ struct ApplyLoop: ~Copyable {
                     entriesSinceNotification = 0
                     owner.notifyAdvanced()
                 }
-                if uncommitted.count >= Self.entriesPerCommitMax || uncommittedByteCount >= Self.bytesPerCommitMax { try commit() }
+                if uncommitted.count >= Self.entriesPerCommitMax || uncommittedByteCount >= Self.bytesPerCommitMax {
+                    try commit()
+                }
             }
-            if works.isEmpty || owner.isCommitWanted || .now - uncommittedSince >= Self.transactionAgeMax { try commit() }
+            if works.isEmpty || owner.isCommitWanted || .now - uncommittedSince >= Self.transactionAgeMax {
+                try commit()
+            }
             if isClosed && works.isEmpty { return }
         }
         // If the remaining work includes an image, it is installed at the next start.
@@ -101,10 +105,13 @@ struct ApplyLoop: ~Copyable {
         do {
             var open = if let open = transaction.take() { open } else { try stateMachine.environment.beginWrite() }
             outcome = try stateMachine.apply(entry, in: &open, deferring: deferred)
-            if entry.index % Applier.hashInterval == 0 { owner.notifyHash(try stateMachine.stateHash(in: open), at: entry.index) }
+            if entry.index % Applier.hashInterval == 0 {
+                owner.notifyHash(try stateMachine.stateHash(in: open), at: entry.index)
+            }
             if beginsComparisonPeriod(entry) {
                 try stateMachine.store(deferred, in: &open)
-                owner.notifyChecksum(stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
+                owner.notifyChecksum(
+                    stateMachine.environment.contentChecksum(in: open), at: entry.index, isPeriodic: true)
             }
             transaction = consume open
         } catch let error as LMDBError {
@@ -147,7 +154,9 @@ struct ApplyLoop: ~Copyable {
     private mutating func commit() throws {
         while !uncommitted.isEmpty, !isAbandoned {
             do {
-                guard var open = transaction.take() else { preconditionFailure("what is not committed was applied in an open transaction") }
+                guard var open = transaction.take() else {
+                    preconditionFailure("what is not committed was applied in an open transaction")
+                }
                 try stateMachine.store(deferred, in: &open)
                 try open.commit()
                 didCommit()
@@ -178,7 +187,9 @@ struct ApplyLoop: ~Copyable {
     private func decrypted(_ sealed: Applier.Entry) throws -> Applier.Entry {
         guard case .sealed(let bytes) = sealed.content else { return sealed }
         var entry = sealed
-        do { entry.content = .mutation(try stateMachine.openMutation(bytes)) } catch is RetiredEntry { entry.content = .noop }
+        do { entry.content = .mutation(try stateMachine.openMutation(bytes)) } catch is RetiredEntry {
+            entry.content = .noop
+        }
         return entry
     }
 
@@ -258,7 +269,9 @@ struct ApplyLoop: ~Copyable {
     }
 
     private mutating func waitForSpace() throws {
-        if owner.setStalled(true) { logger.warning("the disk is full: the state waits for space, new writes are refused") }
+        if owner.setStalled(true) {
+            logger.warning("the disk is full: the state waits for space, new writes are refused")
+        }
         let works = backlog + owner.take(waiting: Self.retryMilliseconds).elements
         // An image, and all work after it, stays in the backlog.
         let end = works.firstIndex { if case .install = $0 { true } else { false } } ?? works.endIndex
@@ -273,7 +286,8 @@ struct ApplyLoop: ~Copyable {
         try open.commit()
         for entry in uncommitted where entry.index > owner.appliedIndex {
             guard case .mutation(let mutation) = entry.content else { continue }
-            owner.invalidatePermissions(at: entry.index, by: mutation.command.value.effects(in: schema), at: mutation.level)
+            owner.invalidatePermissions(
+                at: entry.index, by: mutation.command.value.effects(in: schema), at: mutation.level)
         }
         if let last = uncommitted.last { owner.didApply(last.index) }
         didCommit()

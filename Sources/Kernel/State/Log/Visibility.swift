@@ -40,7 +40,8 @@ final class Visibility: Sendable {
     private let visibleIndexStorage: Atomic<UInt64>
     /// The log index of the newest change of any resource in each slot, indexed by hash. Marked unsafe only because it
     /// is a pointer: the pointer never changes, and it points to atomics.
-    nonisolated(unsafe) private let slots = UnsafeMutablePointer<Atomic<UInt64>>.allocate(capacity: Visibility.slotCount)
+    nonisolated(unsafe) private let slots = UnsafeMutablePointer<Atomic<UInt64>>.allocate(
+        capacity: Visibility.slotCount)
 
     init(visibleIndex: UInt64) {
         state = Mutex(State(appliedIndex: visibleIndex))
@@ -99,7 +100,8 @@ final class Visibility: Sendable {
     /// Whether a reader waits for a commit, or a watcher has waited long enough.
     var isCommitWanted: Bool {
         state.withLock { state in
-            !state.waiters.isEmpty || !state.watchers.isEmpty && state.watchersWokenAt.map { $0 + Self.watchInterval <= .now } ?? true
+            !state.waiters.isEmpty
+                || !state.watchers.isEmpty && state.watchersWokenAt.map { $0 + Self.watchInterval <= .now } ?? true
         }
     }
 
@@ -122,7 +124,9 @@ final class Visibility: Sendable {
     func isVisible(_ resource: ResourceKey?) -> Bool {
         guard hasUncommittedChanges.load(ordering: .sequentiallyConsistent) else { return true }
         let hash = resource?.hashValue
-        if let hash, slots[hash & (Self.slotCount - 1)].load(ordering: .sequentiallyConsistent) <= visibleIndex { return true }
+        if let hash, slots[hash & (Self.slotCount - 1)].load(ordering: .sequentiallyConsistent) <= visibleIndex {
+            return true
+        }
         return state.withLock { !isPending(hash, in: $0) }
     }
 

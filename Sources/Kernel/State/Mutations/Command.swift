@@ -59,5 +59,7 @@ package struct Command: Equatable, Sendable {
 
 extension AuditFields {
     /// Adds the fields that describe a command's result.
-    package mutating func add(_ outcome: Outcome, of command: Command) { command.value.addAuditFields(outcome, in: &self) }
+    package mutating func add(_ outcome: Outcome, of command: Command) {
+        command.value.addAuditFields(outcome, in: &self)
+    }
 }

@@ -33,7 +33,8 @@ package struct CommandEffects: Equatable, Sendable {
     let commit: CommitMode
 
     /// - Parameters:
-    ///   - resource: The name of the resource, in the mutation's account, whose readers wait until the command is committed.
+    ///   - resource: The name of the resource, in the mutation's account, whose readers wait until the command is
+    ///     committed.
     ///   - others: More such resources, of any account.
     package init(resource: String?, others: [ResourceKey], rights: PermissionChange, commit: CommitMode) {
         self.resource = resource
@@ -43,10 +44,14 @@ package struct CommandEffects: Equatable, Sendable {
     }
 
     /// The effects of a command that changes no permissions, and nothing that a reader of a single resource would see.
-    package static var none: CommandEffects { CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .whenDue) }
+    package static var none: CommandEffects {
+        CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .whenDue)
+    }
 
     /// Whether the account's revision may advance. Before release 0.5, every permission change advanced it.
-    func changesAccount(at level: FeatureLevel) -> Bool { rights == .ofAccount || level < .v0_5 && rights != .unchanged }
+    func changesAccount(at level: FeatureLevel) -> Bool {
+        rights == .ofAccount || level < .v0_5 && rights != .unchanged
+    }
 }
 
 /// Identifies a resource that is read individually, such as a secret, so that its readers wait only for its own
@@ -57,7 +62,8 @@ package struct ResourceKey: Hashable, Sendable {
     package let account: AccountID
     package let name: String
 
-    package init(account: AccountID, name: String) { 
-    self.account = account
-    self.name = name }
+    package init(account: AccountID, name: String) {
+        self.account = account
+        self.name = name
+    }
 }

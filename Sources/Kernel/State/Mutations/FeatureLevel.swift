@@ -22,7 +22,9 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
     /// The release that introduced each level, indexed by raw value.
-    private static let releases = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"]
+    private static let releases = [
+        "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0",
+    ]
 
     /// The level of the first release.
     package static let v0_1 = Self(rawValue: 0)
@@ -36,7 +38,8 @@ package struct FeatureLevel: RawRepresentable, Comparable, Hashable, Sendable {
     /// Kubernetes pods join automatically. A write carries a fingerprint of its secret as it was authorized, and a
     /// session names the key that started it. Audit trails are anchored.
     package static let v0_5 = Self(rawValue: 4)
-    /// Accounts have KMS keys of their own, and secrets have replicas in other accounts. The cluster's keys are rotated, and have several seals.
+    /// Accounts have KMS keys of their own, and secrets have replicas in other accounts. The cluster's keys are
+    /// rotated, and have several seals.
     package static let v0_6 = Self(rawValue: 5)
     /// A primary secret knows when its replicas were last read.
     package static let v0_7 = Self(rawValue: 6)

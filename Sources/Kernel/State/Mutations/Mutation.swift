@@ -18,8 +18,8 @@ extension ProposalID {
 /// Holds ciphertext and metadata, never the plaintext of a value.
 package struct Mutation: Equatable, Sendable {
     package var id: ProposalID
-    /// The account that owns what the command touches. For a call from another account that a resource policy admits, this is
-    /// the resource's account, not the caller's.
+    /// The account that owns what the command touches. For a call from another account that a resource policy admits,
+    /// this is the resource's account, not the caller's.
     package var account: AccountID
     /// The proposer's wall clock time. Clocks differ, so the times of consecutive mutations need not ascend.
     package var at: Timestamp
@@ -43,7 +43,8 @@ package struct Mutation: Equatable, Sendable {
     package var command: Command
 
     package init(
-        id: ProposalID? = nil, account: AccountID, at: Timestamp, keyTerm: UInt32, basis: UInt64 = 0, level: FeatureLevel = .newest,
+        id: ProposalID? = nil, account: AccountID, at: Timestamp, keyTerm: UInt32, basis: UInt64 = 0,
+        level: FeatureLevel = .newest,
         permit: Permit? = nil, command: Command
     ) {
         self.id = id ?? ProposalID(at: at)

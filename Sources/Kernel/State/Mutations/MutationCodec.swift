@@ -67,7 +67,8 @@ extension Mutation {
             }
             guard origin == nil || mutation.level >= .v0_5 else { throw .unknownValue }
             mutation.origin = origin
-            mutation.command = Command(try schema.commandDecoders.read(Int(try reader.number(UInt8.self)), from: &reader))
+            mutation.command = Command(
+                try schema.commandDecoders.read(Int(try reader.number(UInt8.self)), from: &reader))
             return mutation
         }
     }
@@ -95,10 +96,16 @@ extension ByteReader {
     }
 
     fileprivate mutating func permit(at level: FeatureLevel) throws(DecodingFailure) -> Permit {
-        let accounts = try list(max: StateLimits.accessBasesMax) { reader throws(DecodingFailure) in try reader.accessBasis() }
+        let accounts = try list(max: StateLimits.accessBasesMax) { reader throws(DecodingFailure) in
+            try reader.accessBasis()
+        }
         guard level >= .v0_5 else { return Permit(accounts: accounts) }
-        return Permit(accounts: accounts, resourceFingerprint: try optional { reader throws(DecodingFailure) in try reader.digest() })
+        return Permit(
+            accounts: accounts,
+            resourceFingerprint: try optional { reader throws(DecodingFailure) in try reader.digest() })
     }
 
-    package mutating func accessBasis() throws(DecodingFailure) -> AccessBasis { AccessBasis(account: try account(), revision: try number()) }
+    package mutating func accessBasis() throws(DecodingFailure) -> AccessBasis {
+        AccessBasis(account: try account(), revision: try number())
+    }
 }

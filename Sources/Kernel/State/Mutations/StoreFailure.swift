@@ -49,7 +49,8 @@ extension StoreFailure {
         case accessChanged = 23
     }
 
-    static let ownTags = Tag.allCases.map { Int($0.rawValue) } + ClusterFailure.tags.map { Int(Tag.cluster.rawValue) << 8 | $0 }
+    static let ownTags =
+        Tag.allCases.map { Int($0.rawValue) } + ClusterFailure.tags.map { Int(Tag.cluster.rawValue) << 8 | $0 }
 
     private var ownTag: Tag? {
         switch self {

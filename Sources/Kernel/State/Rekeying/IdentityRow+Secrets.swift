@@ -16,7 +16,9 @@ extension ChangeIdentities.Row {
 
     private func accessKeys() throws(StoreError) -> [User.AccessKey] {
         guard key.first == Self.userKind, let content else { return [] }
-        do { return try JSONDecoder().decode(User.self, from: Data(content)).accessKeys ?? [] } catch { throw .corrupted(table: "identities") }
+        do { return try JSONDecoder().decode(User.self, from: Data(content)).accessKeys ?? [] } catch {
+            throw .corrupted(table: "identities")
+        }
     }
 
     /// The row's wrapped secret access keys; empty if the row cannot be decoded.
@@ -28,7 +30,8 @@ extension ChangeIdentities.Row {
         for key in try accessKeys() {
             let old = [UInt8](key.wrappedSecret.base64EncodedData())
             guard let range = content?.firstRange(of: old) else { throw StoreError.corrupted(table: "identities") }
-            content?.replaceSubrange(range, with: Data(try replace(key.id, [UInt8](key.wrappedSecret))).base64EncodedData())
+            content?.replaceSubrange(
+                range, with: Data(try replace(key.id, [UInt8](key.wrappedSecret))).base64EncodedData())
         }
     }
 }

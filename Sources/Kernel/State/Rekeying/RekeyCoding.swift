@@ -33,7 +33,9 @@ extension Rekeying {
             state.oldestTerm = try reader.number()
             state.logCompactionIndex = try reader.number()
             if try reader.flag() {
-                state.sweep = SweepCursor(table: SweptTable(rawValue: try reader.number()), key: try reader.field(), rowCount: try reader.number())
+                state.sweep = SweepCursor(
+                    table: SweptTable(rawValue: try reader.number()), key: try reader.field(),
+                    rowCount: try reader.number())
             }
             if try reader.flag() { state.obstacle = try reader.text() }
             state.isRequestedAgain = try reader.flag()

@@ -33,7 +33,11 @@ extension RekeyCommand: StateCommand {
             case .reserve: (.unchanged, .withSync)
             case .advance: (.ofAccount, .withSync)
             case .sweep(let table) where table == .accounts: (.ofAccount, .beforeAnswer)
-            case .sweep(let table): (.unchanged, schema.sweep(of: table)?.rule.allowsConcurrentReads == true ? .concurrentWithReads : .whenDue)
+            case .sweep(let table):
+                (
+                    .unchanged,
+                    schema.sweep(of: table)?.rule.allowsConcurrentReads == true ? .concurrentWithReads : .whenDue
+                )
             }
         return CommandEffects(resource: nil, others: [], rights: rights, commit: commit)
     }
@@ -42,7 +46,9 @@ extension RekeyCommand: StateCommand {
     package var requiresConfirmedTime: Bool { true }
     package func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     package func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -84,9 +84,10 @@ package struct Rekeying: Equatable, Sendable {
         return true
     }
 
-    private mutating func enter(_ next: Phase, at index: UInt64) { 
-    phase = next
-    since = index }
+    private mutating func enter(_ next: Phase, at index: UInt64) {
+        phase = next
+        since = index
+    }
 }
 
 /// Advances ``Rekeying``. A command that no longer matches the state is refused with ``StoreFailure/expired``.

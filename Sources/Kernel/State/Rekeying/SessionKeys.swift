@@ -53,9 +53,12 @@ package struct SessionKeys: Equatable, Sendable {
         guard let request, term > request.afterTerm else { return }
         let key = Key(number: current.number + 1, seed: seed)
         self.request = nil
-        if request.endsSessions { 
-        current = key
-        retired = [] } else { next = key }
+        if request.endsSessions {
+            current = key
+            retired = []
+        } else {
+            next = key
+        }
     }
 
     /// Starts signing with ``next``. Called once every node knows it.
@@ -96,7 +99,9 @@ extension SessionKeys {
             keys.retired = try reader.list { reader throws(DecodingFailure) in
                 RetiredKey(key: try reader.sessionKey(), signedUntil: try reader.timestamp())
             }
-            if try reader.flag() { keys.request = Request(afterTerm: try reader.number(), endsSessions: try reader.flag()) }
+            if try reader.flag() {
+                keys.request = Request(afterTerm: try reader.number(), endsSessions: try reader.flag())
+            }
             return keys
         }
     }
@@ -110,7 +115,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func sessionKey() throws(DecodingFailure) -> SessionKeys.Key { SessionKeys.Key(number: try number(), seed: try field()) }
+    fileprivate mutating func sessionKey() throws(DecodingFailure) -> SessionKeys.Key {
+        SessionKeys.Key(number: try number(), seed: try field())
+    }
 }
 
 extension StateKeys {
@@ -124,7 +131,9 @@ extension StateStore {
     }
 
     func sessionKeys(in txn: borrowing some Transaction & ~Copyable) throws -> SessionKeys {
-        guard let row = try open(tables.cluster, key: StateKeys.sessionKeys.span.bytes, in: txn) else { return SessionKeys() }
+        guard let row = try open(tables.cluster, key: StateKeys.sessionKeys.span.bytes, in: txn) else {
+            return SessionKeys()
+        }
         return try decode(tables.cluster) { try SessionKeys(decoding: row.span.bytes) }
     }
 }

@@ -21,7 +21,9 @@ extension StateStore {
             for (table, rule) in schema.sweeps where rule.countsAsProgress {
                 let count = try tables[table].raw.count(in: txn)
                 total += count
-                if rule.number <= cursor.table { done += rule.number == cursor.table ? min(count, Int(cursor.rowCount)) : count }
+                if rule.number <= cursor.table {
+                    done += rule.number == cursor.table ? min(count, Int(cursor.rowCount)) : count
+                }
             }
             return (done, total)
         }
@@ -30,13 +32,19 @@ extension StateStore {
     func rekeying(in txn: borrowing some Transaction & ~Copyable) throws -> Rekeying {
         guard let row = try open(tables.cluster, key: StateKeys.rekeying.span.bytes, in: txn) else { return Rekeying() }
         let state = try decode(tables.cluster) { try Rekeying(decoding: row.span.bytes) }
-        if let place = state.sweep, !schema.sweptTables.contains(place.table) { throw StoreError.corrupted(table: tables.cluster.name) }
+        if let place = state.sweep, !schema.sweptTables.contains(place.table) {
+            throw StoreError.corrupted(table: tables.cluster.name)
+        }
         return state
     }
 
     /// Sets the keyring's current term to that of a newly opened state.
-    func activateStoredKeyTerm() throws { keyring.use(term: try environment.read { txn in try position(in: txn).keyTerm }) }
+    func activateStoredKeyTerm() throws {
+        keyring.use(term: try environment.read { txn in try position(in: txn).keyTerm })
+    }
 
     /// Whether the committed state has retired the key of an entry. A node never destroys a key before that.
-    func isRetired(entry sealed: [UInt8]) throws -> Bool { try Keyring.term(ofWrapped: sealed.span.bytes) ?? .max < rekeying().oldestTerm }
+    func isRetired(entry sealed: [UInt8]) throws -> Bool {
+        try Keyring.term(ofWrapped: sealed.span.bytes) ?? .max < rekeying().oldestTerm
+    }
 }

@@ -35,5 +35,7 @@ package struct SweepCursor: Equatable, Sendable {
         schema.sweeps.map(\.rule.number).first { $0 > table && $0.level <= level }.map { SweepCursor(table: $0) }
     }
 
-    func precedes(_ other: SweepCursor) -> Bool { table == other.table ? key.lexicographicallyPrecedes(other.key) : table < other.table }
+    func precedes(_ other: SweepCursor) -> Bool {
+        table == other.table ? key.lexicographicallyPrecedes(other.key) : table < other.table
+    }
 }

@@ -17,8 +17,10 @@ package struct SweepRule: Sendable {
 
     /// - Parameter allowsConcurrentReads: See ``CommandEffects/CommitMode/concurrentWithReads``.
     /// - Parameter countsAsProgress: False if the table's rows are processed together with those of another table.
-    package init(_ number: SweptTable, allowsConcurrentReads: Bool = false, countsAsProgress: Bool = true, describeRow: DescribeRow? = nil, rewrap: @escaping Rewrap)
-    {
+    package init(
+        _ number: SweptTable, allowsConcurrentReads: Bool = false, countsAsProgress: Bool = true,
+        describeRow: DescribeRow? = nil, rewrap: @escaping Rewrap
+    ) {
         self.number = number
         self.allowsConcurrentReads = allowsConcurrentReads
         self.countsAsProgress = countsAsProgress
@@ -28,16 +30,21 @@ package struct SweepRule: Sendable {
 
     /// The rule for sealed rows that contain no wrapped keys.
     package static func sealed(_ number: SweptTable, allowsConcurrentReads: Bool = false) -> SweepRule {
-        SweepRule(number, allowsConcurrentReads: allowsConcurrentReads) { row, transition, txn in try transition.reseal(row, in: &txn).effort }
+        SweepRule(number, allowsConcurrentReads: allowsConcurrentReads) { row, transition, txn in
+            try transition.reseal(row, in: &txn).effort
+        }
     }
 
     /// The rule for sealed rows that contain wrapped keys.
     ///
     /// - Parameter renew: Returns the decrypted row with its keys rewrapped under the current keys.
     package static func sealed(
-        _ number: SweptTable, renewingKeys renew: @escaping @Sendable (_ plaintext: [UInt8], _ key: [UInt8], Transition) throws -> [UInt8]
+        _ number: SweptTable,
+        renewingKeys renew: @escaping @Sendable (_ plaintext: [UInt8], _ key: [UInt8], Transition) throws -> [UInt8]
     ) -> SweepRule {
-        SweepRule(number) { row, transition, txn in try transition.reseal(row, in: &txn) { try renew($0, row.key, $1) }.effort }
+        SweepRule(number) { row, transition, txn in
+            try transition.reseal(row, in: &txn) { try renew($0, row.key, $1) }.effort
+        }
     }
 }
 

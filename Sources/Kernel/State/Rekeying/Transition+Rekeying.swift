@@ -15,9 +15,13 @@ extension Transition {
         case .reserve(let term):
             guard state.reserve(term, at: index) else { throw StoreFailure.expired }
         case .sweep(let table):
-            guard let place = state.sweep, place.table == table, state.obstacle == nil else { throw StoreFailure.expired }
+            guard let place = state.sweep, place.table == table, state.obstacle == nil else {
+                throw StoreFailure.expired
+            }
             (state.sweep, state.obstacle) = try sweep(from: place, in: &txn)
-            if let obstacle = state.obstacle { recordSystemEvent("KeyRotationStopped", error: "\(obstacle) does not open") }
+            if let obstacle = state.obstacle {
+                recordSystemEvent("KeyRotationStopped", error: "\(obstacle) does not open")
+            }
         case .advance(let since, let nextNode):
             let ended = state.phase
             let isCurrent = try store.clusterRecord(in: txn)?.nextNodeID == nextNode && since == state.since
@@ -35,7 +39,9 @@ extension Transition {
 
     /// Requests a key rotation, for data that must be erased permanently: a deleted row lingers in the log and in free
     /// pages, encrypted under the current keys.
-    package mutating func requestKeyRotation(in txn: inout WriteTransaction) throws { _ = try execute(RekeyCommand.request, in: &txn) }
+    package mutating func requestKeyRotation(in txn: inout WriteTransaction) throws {
+        _ = try execute(RekeyCommand.request, in: &txn)
+    }
 
     /// Called before a command is applied. Returns the position that the sweep must rewind to if the command succeeds;
     /// nil unless the command writes keys wrapped under an old term to a row that the sweep has already passed.

@@ -21,7 +21,9 @@ extension Transition {
         if phase == .spreading { keys.introduce(seed: try store.keyring.sessionSeed(term: term), of: term) }
         if phase == .rewrapping { keys.switchToNext(at: mutation.at) }
         if keys != old { try save(sessionKeys: keys, in: &txn) }
-        if keys.current != old.current { recordSystemEvent("SessionKeyReplaced", ["sessionsEnded": "\(keys.retired.isEmpty)"]) }
+        if keys.current != old.current {
+            recordSystemEvent("SessionKeyReplaced", ["sessionsEnded": "\(keys.retired.isEmpty)"])
+        }
     }
 
     private mutating func save(sessionKeys keys: SessionKeys, in txn: inout WriteTransaction) throws {

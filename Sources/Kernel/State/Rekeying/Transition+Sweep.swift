@@ -22,7 +22,8 @@ extension Transition {
             cursor.key = row.key
             guard cost < SweepCost.stepBudget else { return (cursor, nil) }
             do {
-                cost += SweepCost.visitRow + row.bytes.count / SweepCost.bytesPerUnit + (try rule.rewrap(row, &self, &txn))
+                cost +=
+                    SweepCost.visitRow + row.bytes.count / SweepCost.bytesPerUnit + (try rule.rewrap(row, &self, &txn))
             } catch  where error is KeyringError || error is StoreError || error is DecodingFailure {
                 if let nameRow = rule.describeRow, let name = nameRow(row.key, store, txn) { return (cursor, name) }
                 return (cursor, "a row of the table '\(table.name)'")
@@ -33,10 +34,13 @@ extension Transition {
         return (cursor.nextTable(in: store.schema, at: mutation.level), nil)
     }
 
-    private func firstRow(of table: StateTable, from start: Start<[UInt8]>, in txn: borrowing WriteTransaction) throws -> SweptRow? {
+    private func firstRow(of table: StateTable, from start: Start<[UInt8]>, in txn: borrowing WriteTransaction) throws
+        -> SweptRow?
+    {
         var found: SweptRow?
         try table.raw.forEach(from: start, in: txn) { key, row in
-            found = SweptRow(table: table, key: key.withUnsafeBytes { [UInt8]($0) }, bytes: row.withUnsafeBytes { [UInt8]($0) })
+            found = SweptRow(
+                table: table, key: key.withUnsafeBytes { [UInt8]($0) }, bytes: row.withUnsafeBytes { [UInt8]($0) })
             return .stop
         }
         return found
@@ -46,14 +50,17 @@ extension Transition {
     package var keyTerm: UInt32 { position.keyTerm }
 
     /// Whether a key is wrapped under a term older than the current one.
-    package func isWrappedUnderOldTerm(_ wrapped: RawSpan) -> Bool { Keyring.term(ofWrapped: wrapped) ?? .max < position.keyTerm }
+    package func isWrappedUnderOldTerm(_ wrapped: RawSpan) -> Bool {
+        Keyring.term(ofWrapped: wrapped) ?? .max < position.keyTerm
+    }
 
     /// Reseals a row under the current keys.
     ///
     /// - Parameter renew: Returns the decrypted row with its keys rewrapped under the current keys.
     /// - Returns: The row's original plaintext, and the cost in ``SweepCost`` units.
     package mutating func reseal(
-        _ row: SweptRow, in txn: inout WriteTransaction, renewingKeys renew: ([UInt8], Transition) throws -> [UInt8] = { plaintext, _ in plaintext }
+        _ row: SweptRow, in txn: inout WriteTransaction,
+        renewingKeys renew: ([UInt8], Transition) throws -> [UInt8] = { plaintext, _ in plaintext }
     ) throws -> (plaintext: [UInt8], effort: Int) {
         let table = row.table
         let key = row.key
@@ -67,9 +74,12 @@ extension Transition {
             return (plaintext, SweepCost.resealRow + SweepCost.rewrapKey)
         }
         // Keeps the row's revision, so that cached copies stay valid.
-        if Keyring.term(ofRecord: bytes.span.bytes) != position.keyTerm, let revision = keyring.recordRevision(bytes.span.bytes) {
+        if Keyring.term(ofRecord: bytes.span.bytes) != position.keyTerm,
+            let revision = keyring.recordRevision(bytes.span.bytes)
+        {
             let sealed = try keyring.sealRecord(
-                plaintext.span.bytes, table: table.name, key: key.span.bytes, revision: revision, term: position.keyTerm)
+                plaintext.span.bytes, table: table.name, key: key.span.bytes, revision: revision, term: position.keyTerm
+            )
             try put(table, key: key.span.bytes, value: sealed.span.bytes, in: &txn)
         }
         return (plaintext, SweepCost.resealRow)
@@ -93,7 +103,9 @@ extension Transition {
 
     /// - Parameter key: The row's key: the account, followed by the identity's key.
     package func rewrap(identity content: [UInt8]?, at key: [UInt8]) throws -> ChangeIdentities.Row {
-        let (account, name) = try ByteReader.decode(key.span.bytes) { reader throws(DecodingFailure) in (try reader.account(), try reader.rest()) }
+        let (account, name) = try ByteReader.decode(key.span.bytes) { reader throws(DecodingFailure) in
+            (try reader.account(), try reader.rest())
+        }
         var row = ChangeIdentities.Row(key: name, content: content)
         try row.replaceSecrets { id, wrapped in try rewrap(secret: wrapped, of: id, in: account) }
         return row
@@ -101,6 +113,7 @@ extension Transition {
 
     private func rewrap(secret wrapped: [UInt8], of id: String, in account: AccountID) throws -> [UInt8] {
         guard isWrappedUnderOldTerm(wrapped.span.bytes) else { return wrapped }
-        return try store.keyring.rewrapCredential(wrapped, accessKeyID: id, account: account.description, term: position.keyTerm)
+        return try store.keyring.rewrapCredential(
+            wrapped, accessKeyID: id, account: account.description, term: position.keyTerm)
     }
 }

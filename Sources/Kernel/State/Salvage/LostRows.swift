@@ -16,7 +16,9 @@ package struct LostRows {
     /// Whether a missing row with this key may be among the lost rows.
     package func mayInclude(_ key: [UInt8]) -> Bool {
         keys.contains(key)
-            || gaps.contains { $0.after?.lexicographicallyPrecedes(key) ?? true && $0.before.map(key.lexicographicallyPrecedes) ?? true }
+            || gaps.contains {
+                $0.after?.lexicographicallyPrecedes(key) ?? true && $0.before.map(key.lexicographicallyPrecedes) ?? true
+            }
     }
 }
 

@@ -8,14 +8,20 @@ extension Salvage {
     func salvageKernel() throws {
         let tables = store.tables
         try clear(tables.proposalOrder)
-        reportLostRows(of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)")
+        reportLostRows(
+            of: tables.accessKeys, content: "access keys of account roots ('conclave account root-key' makes a new one)"
+        )
         reportLostRows(of: tables.audit, content: "audit anchors and pending audit records")
-        reportLostRows(of: tables.cluster, content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
+        reportLostRows(
+            of: tables.cluster,
+            content: "cluster settings (audit switch, seals, snapshot schedule, identity providers, trusted pods)")
         try recreateAccountRows()
         try store.environment.write { txn in
             // Rebuilds a lost rotation row from the keyring's terms. Without the row, a rotation would reuse those
             // terms.
-            guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn), store.keyring.terms.upperBound > 1 else { return }
+            guard try !tables.cluster.raw.contains(StateKeys.rekeying.span.bytes, in: txn),
+                store.keyring.terms.upperBound > 1
+            else { return }
             var rekeying = Rekeying()
             rekeying.oldestTerm = store.keyring.terms.lowerBound
             rekeying.newestTerm = store.keyring.terms.upperBound
@@ -30,7 +36,9 @@ extension Salvage {
     private func recreateAccountRows() throws {
         var accounts = Set(try store.accessKeys().map(\.account))
         func collectAccount(_ key: [UInt8]) {
-            if let account = AccountID(rawValue: key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) { accounts.insert(account) }
+            if let account = AccountID(rawValue: key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) {
+                accounts.insert(account)
+            }
         }
         lost(store.tables.accounts).keys.forEach(collectAccount)
         try update(store.tables.identities) { key, _ in collectAccount(key) }
@@ -41,7 +49,9 @@ extension Salvage {
     package func recreateAccountRow(_ account: AccountID, in txn: inout WriteTransaction) throws {
         let key = StateKeys.account(account).array
         guard try !store.tables.accounts.raw.contains(key.span.bytes, in: txn) else { return }
-        try seal(AccountRecord(createdAt: Timestamp(millisecondsSince1970: 0)).encode(), in: store.tables.accounts, key: key, &txn)
+        try seal(
+            AccountRecord(createdAt: Timestamp(millisecondsSince1970: 0)).encode(), in: store.tables.accounts, key: key,
+            &txn)
     }
 
     /// Gives a state that has lost its ``ClusterRecord`` a new certificate authority.
@@ -50,8 +60,11 @@ extension Salvage {
         // be reused.
         let next = NodeID((try store.nodes().last?.id.raw ?? 0) + (lost(store.tables.nodes).isEmpty ? 1 : 1_000))
         let record = ClusterRecord(
-            region: store.scope.region, createdAt: time, authorityPEM: pem, sealedAuthorityKey: sealedKey, nextNodeID: next, generation: 1)
-        try store.environment.write { txn in try seal(record.encode(), in: store.tables.cluster, key: StateKeys.cluster.array, &txn) }
+            region: store.scope.region, createdAt: time, authorityPEM: pem, sealedAuthorityKey: sealedKey,
+            nextNodeID: next, generation: 1)
+        try store.environment.write { txn in
+            try seal(record.encode(), in: store.tables.cluster, key: StateKeys.cluster.array, &txn)
+        }
         report("certificate authority", "is lost and was replaced; clients must trust the new one")
     }
 }

@@ -16,7 +16,8 @@ extension Salvage {
         let writer = BatchWriter(store)
         // A damaged table name makes that table look empty. Without checksums, any empty table could be the affected
         // one.
-        let hasStrayTable = !reader.hasChecksums && reader.nonEmptyTables.contains { store.schema.table(named: $0) == nil }
+        let hasStrayTable =
+            !reader.hasChecksums && reader.nonEmptyTables.contains { store.schema.table(named: $0) == nil }
         for table in store.schema.tables where table !== TableDescription.meta {
             if hasStrayTable, !reader.nonEmptyTables.contains(table.name) {
                 lostRows[table.name] = GapTracker().finish(isComplete: false)
@@ -30,7 +31,9 @@ extension Salvage {
             var hasUnreadRows = false
             _ = try reader.salvageRows(of: table.name, skip: { tracker.skip() }) { key, value in
                 guard let row = authenticated(key, value, of: table, failures: &failures),
-                    expected == nil || expected?[row.key] == FileReader.checksum(key: row.key.span.bytes, value: row.value.span.bytes)
+                    expected == nil
+                        || expected?[row.key]
+                            == FileReader.checksum(key: row.key.span.bytes, value: row.value.span.bytes)
                 else {
                     hasUnreadRows = true
                     return tracker.skip()
@@ -39,7 +42,9 @@ extension Salvage {
                 tracker.keep(row.key)
                 try writer.put(row.key.span.bytes, row.value.span.bytes, in: table)
             }
-            lostRows[table.name] = expected.map { LostRows(keys: Set($0.keys)) } ?? tracker.finish(isComplete: hasUnreadRows ? false : isIntact)
+            lostRows[table.name] =
+                expected.map { LostRows(keys: Set($0.keys)) }
+                ?? tracker.finish(isComplete: hasUnreadRows ? false : isIntact)
         }
         try writer.commit()
         var stored: MachinePosition?
@@ -76,13 +81,16 @@ extension Salvage {
             // Among unsealed rows, only values and indexes are accepted from an altered frame, since the salvage steps
             // check or rebuild those.
             let isCheckedLater = table.isSealed || !table.isMirrored && table !== TableDescription.meta
-            guard isAuthentic || isCheckedLater, let row = authenticated(key, value, of: table, failures: &failures) else {
+            guard isAuthentic || isCheckedLater, let row = authenticated(key, value, of: table, failures: &failures)
+            else {
                 isInGap = true
                 return
             }
             if table.isSealed || isAuthentic { closeGap(at: number) }
             trackers[number].keep(row.key)
-            if table !== TableDescription.meta { return try writer.put(row.key.span.bytes, row.value.span.bytes, in: table) }
+            if table !== TableDescription.meta {
+                return try writer.put(row.key.span.bytes, row.value.span.bytes, in: table)
+            }
             if row.key == MachinePosition.key { stored = try? MachinePosition(decoding: value) }
         }
         closeGap(at: tables.count - 1)
@@ -104,9 +112,16 @@ extension Salvage {
         var value = value.array
         var plaintext = [UInt8]()
         guard table.isSealed else { return (key, value) }
-        func decrypts() -> Bool { (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext)) != nil }
+        func decrypts() -> Bool {
+            (try? store.keyring.openRecord(value.span.bytes, table: table.name, key: key.span.bytes, into: &plaintext))
+                != nil
+        }
         func flip(_ bit: Int) {
-            if bit / 8 < key.count { key[bit / 8] ^= 1 << (bit % 8) } else { value[bit / 8 - key.count] ^= 1 << (bit % 8) }
+            if bit / 8 < key.count {
+                key[bit / 8] ^= 1 << (bit % 8)
+            } else {
+                value[bit / 8 - key.count] ^= 1 << (bit % 8)
+            }
         }
         func correct() -> Bool {
             guard failures < Self.failedCorrectionsMax else { return false }

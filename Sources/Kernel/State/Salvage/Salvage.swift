@@ -41,7 +41,8 @@ package final class Salvage {
     ///
     /// - Parameter storedPosition: The position that the source has stored; nil if it is lost.
     func repair(storedPosition: MachinePosition?) throws {
-        if let stored = storedPosition, stored.appliedIndex >= revisionMax, store.keyring.terms.contains(stored.keyTerm),
+        if let stored = storedPosition, stored.appliedIndex >= revisionMax,
+            store.keyring.terms.contains(stored.keyTerm),
             max(stored.appliedIndex, stored.appliedTerm, stored.nextResourceNumber, stored.nextValueNumber) < 1 << 48
         {
             position = stored
@@ -74,15 +75,21 @@ package final class Salvage {
     // MARK: The log
 
     /// The last log entry that the state includes. Nil if it is unknown, in which case no entry can be replayed.
-    package var lastEntry: (index: UInt64, term: UInt64)? { hasPosition ? (position.appliedIndex, position.appliedTerm) : nil }
+    package var lastEntry: (index: UInt64, term: UInt64)? {
+        hasPosition ? (position.appliedIndex, position.appliedTerm) : nil
+    }
 
     /// Applies an entry of the source's log that its state had not committed.
     package func replay(sealed entry: [UInt8], at index: UInt64, term: UInt64) {
         do {
             let mutation = try store.openMutation(entry)
-            let outcome = try store.environment.write { txn in try store.apply(mutation, at: index, term: term, in: &txn) }
+            let outcome = try store.environment.write { txn in
+                try store.apply(mutation, at: index, term: term, in: &txn)
+            }
             // Other refusals are not reported, since the client most likely got the same one.
-            if outcome == .failed(.accessChanged), !losses.isEmpty { report("log entry \(index)", "was not applied, because rights have changed") }
+            if outcome == .failed(.accessChanged), !losses.isEmpty {
+                report("log entry \(index)", "was not applied, because rights have changed")
+            }
         } catch is RetiredEntry {
             return
         } catch {
@@ -114,7 +121,9 @@ package final class Salvage {
     /// - Parameter content: A description of what the table holds.
     package func reportLostRows(of table: StateTable, content: String) {
         let lost = lost(table)
-        for key in lost.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) { report(content, "the entry \(StateKeys.describe(key)) is lost") }
+        for key in lost.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            report(content, "the entry \(StateKeys.describe(key)) is lost")
+        }
         if !lost.gaps.isEmpty { report(content, "entries of unknown names may be lost") }
     }
 
@@ -142,7 +151,9 @@ package final class Salvage {
     /// Deletes the rows whose key begins with a number that is not among `numbers`.
     package func deleteRows(of table: StateTable, exceptNumbers numbers: Set<UInt64>) throws {
         try update(table) { key, txn in
-            if !numbers.contains(key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) { try table.raw.delete(key.span.bytes, in: &txn) }
+            if !numbers.contains(key.prefix(8).reduce(0) { $0 << 8 | UInt64($1) }) {
+                try table.raw.delete(key.span.bytes, in: &txn)
+            }
         }
     }
 

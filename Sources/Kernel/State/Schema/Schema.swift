@@ -27,7 +27,9 @@ package final class Schema: Sendable {
     package init(_ capabilities: [StateDescription]) {
         let all = [.kernel] + capabilities
         tables = all.flatMap(\.tables).sorted { $0.snapshotOrder < $1.snapshotOrder }
-        sweeps = tables.compactMap { table in table.sweep.map { (table, $0) } }.sorted { $0.rule.number < $1.rule.number }
+        sweeps = tables.compactMap { table in table.sweep.map { (table, $0) } }.sorted {
+            $0.rule.number < $1.rule.number
+        }
         precondition(Set(tables.map(\.name)).count == tables.count, "two tables have the same name")
         precondition(Set(tables.map(\.snapshotOrder)).count == tables.count, "two tables have the same snapshot order")
         precondition(Set(sweeps.map(\.rule.number)).count == sweeps.count, "two tables have the same sweep number")
@@ -55,7 +57,9 @@ package final class Schema: Sendable {
         for type in all.flatMap(\.answers) {
             answers.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
         }
-        for type in refusals { failures.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) } }
+        for type in refusals {
+            failures.add(type.tags) { tag, reader throws(DecodingFailure) in try type.init(tag: tag, from: &reader) }
+        }
         commandDecoders = commands
         answerDecoders = answers
         refusalDecoders = failures
@@ -63,7 +67,9 @@ package final class Schema: Sendable {
 
     /// Returns the context of the given type that a capability's ``StateDescription`` has supplied.
     package func context<Context: AnyObject>(_: Context.Type) -> Context {
-        for context in contexts where type(of: context) == Context.self { return unsafeDowncast(context, to: Context.self) }
+        for context in contexts where type(of: context) == Context.self {
+            return unsafeDowncast(context, to: Context.self)
+        }
         preconditionFailure("no state description supplies a \(Context.self)")
     }
 
@@ -76,5 +82,7 @@ package final class Schema: Sendable {
 
     func table(named name: String) -> TableDescription? { tables.first { $0.name == name } }
 
-    func sweep(of number: SweptTable) -> (table: TableDescription, rule: SweepRule)? { sweeps.first { $0.rule.number == number } }
+    func sweep(of number: SweptTable) -> (table: TableDescription, rule: SweepRule)? {
+        sweeps.first { $0.rule.number == number }
+    }
 }

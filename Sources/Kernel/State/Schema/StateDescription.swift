@@ -15,7 +15,8 @@ package struct StateDescription: Sendable {
     /// - Parameter overdue: Lists overdue deletions, for a capability that schedules deletions. Its leader task must
     ///   respect ``StateStore/deletionHold(at:)``.
     package init(
-        commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [], refusals: [any StateRefusal.Type] = [],
+        commands: [any StateCommand.Type] = [], answers: [any StateAnswer.Type] = [],
+        refusals: [any StateRefusal.Type] = [],
         tables: [TableDescription] = [], migrations: [Migration] = [], observers: [any StateObserver] = [],
         context: (any AnyObject & Sendable)? = nil, salvage: Salvage.Step? = nil, overdue: OverdueDeletion.Lister? = nil
     ) {
@@ -35,9 +36,13 @@ package struct StateDescription: Sendable {
 
     static let kernel = StateDescription(
         commands: [
-            AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrail.self, SwitchAudit.self, MigrationStep.self,
+            AccountCommand.self, ClusterCommand.self, PodsCommand.self, RekeyCommand.self, AnchorTrail.self,
+            SwitchAudit.self, MigrationStep.self,
             ClusterAccountCommand.self,
         ],
-        tables: [.accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder, .meta],
+        tables: [
+            .accounts, .accessKeys, .identities, .nodes, .joinTokens, .cluster, .audit, .proposals, .proposalOrder,
+            .meta,
+        ],
         salvage: { try $0.salvageKernel() })
 }

@@ -20,7 +20,10 @@ package final class TableDescription: Sendable {
     /// - Parameter isMirrored: Whether each read is checked against a checksum of its row. Disable it only for a table
     ///   that is written very often, and whose missing rows cannot grant access. Verification covers the table either
     ///   way.
-    package init(_ name: String, snapshotOrder: UInt8, sweep: SweepRule?, verify: Verify?, isSealed: Bool? = nil, isMirrored: Bool = true) {
+    package init(
+        _ name: String, snapshotOrder: UInt8, sweep: SweepRule?, verify: Verify?, isSealed: Bool? = nil,
+        isMirrored: Bool = true
+    ) {
         self.isSealed = isSealed ?? (sweep != nil)
         self.isMirrored = isMirrored
         self.name = name

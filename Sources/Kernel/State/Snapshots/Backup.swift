@@ -53,10 +53,13 @@ package struct Backup: Sendable {
 
     /// Opens the keyring that matches the seal key. Each keyring is wrapped under a different key, possibly with a
     /// different kind of seal.
-    private static func open(_ keyrings: [[UInt8]], from path: String, _ seal: SealKey) throws(KeyringError) -> Keyring {
+    private static func open(_ keyrings: [[UInt8]], from path: String, _ seal: SealKey) throws(KeyringError) -> Keyring
+    {
         var failure = KeyringError.wrongSeal
         for keys in keyrings {
-            do throws(KeyringError) { return try Keyring.open(keys, from: path, seal: seal) } catch { if error != .wrongSeal { failure = error } }
+            do throws(KeyringError) { return try Keyring.open(keys, from: path, seal: seal) } catch {
+                if error != .wrongSeal { failure = error }
+            }
         }
         throw failure
     }
@@ -91,7 +94,8 @@ package struct Backup: Sendable {
     /// - Parameter opensRows: Whether to decrypt every sealed row. Pass false if only some rows will be read, so that
     ///   damage to others does not matter.
     package func verify(schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
-        try SnapshotFile.verify(try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema, opensRows: opensRows)
+        try SnapshotFile.verify(
+            try SnapshotReader(path: path, offset: imageOffset, keyring: keyring), schema: schema, opensRows: opensRows)
     }
 
     /// Streams an image as a backup to a destination that cannot be read back, and verifies it on the way.
@@ -107,16 +111,21 @@ package struct Backup: Sendable {
     }
 
     /// Calls `visit` with every row; see ``SnapshotReader/readRows(_:)``.
-    package func readRows(_ visit: (_ table: Int, _ key: RawSpan, _ value: RawSpan) throws -> Void) throws -> SnapshotSummary {
+    package func readRows(_ visit: (_ table: Int, _ key: RawSpan, _ value: RawSpan) throws -> Void) throws
+        -> SnapshotSummary
+    {
         try SnapshotReader(path: path, offset: imageOffset, keyring: keyring).readRows(visit)
     }
 
     /// Returns the bytes that precede the image: the magic and the keyrings.
     fileprivate static func preamble(_ keyring: Keyring, _ seals: [RootSeal]) -> [UInt8] {
-        func field(_ bytes: [UInt8]) -> [UInt8] { withUnsafeBytes(of: UInt32(bytes.count).bigEndian) { [UInt8]($0) } + bytes }
+        func field(_ bytes: [UInt8]) -> [UInt8] {
+            withUnsafeBytes(of: UInt32(bytes.count).bigEndian) { [UInt8]($0) } + bytes
+        }
         let others = seals.filter { $0 != keyring.rootSeal }
         guard !others.isEmpty else { return magic + field(keyring.encoded) }
-        return multiKeyringMagic + field(keyring.encoded) + others.flatMap { field(keyring.encoded(under: $0)) } + field([])
+        return multiKeyringMagic + field(keyring.encoded) + others.flatMap { field(keyring.encoded(under: $0)) }
+            + field([])
     }
 }
 
@@ -167,8 +176,11 @@ package final class BackupWriter {
         let summary: SnapshotSummary
         do {
             let draft = output.temporaryPath
-            guard try SnapshotInput(path: draft).read(preamble.count) == preamble else { throw SnapshotError.altered(frame: 0) }
-            summary = try (seal.map { try Backup(path: draft, seal: $0) } ?? Backup(path: draft, keyring: keyring)).verify(schema: schema)
+            guard try SnapshotInput(path: draft).read(preamble.count) == preamble else {
+                throw SnapshotError.altered(frame: 0)
+            }
+            summary = try (seal.map { try Backup(path: draft, seal: $0) } ?? Backup(path: draft, keyring: keyring))
+                .verify(schema: schema)
         } catch SnapshotError.file(let failure) {
             // Reports the final path, since the user does not know the temporary one.
             throw SnapshotError.file(FileFailure(operation: failure.operation, path: path, errno: failure.errno))

@@ -36,9 +36,10 @@ package struct OverdueDeletion: Codable, Sendable {
     package let kind: Kind
     package let arn: String
 
-    package init(_ kind: Kind, arn: String) { 
-    self.kind = kind
-    self.arn = arn }
+    package init(_ kind: Kind, arn: String) {
+        self.kind = kind
+        self.arn = arn
+    }
 }
 
 extension StateStore {

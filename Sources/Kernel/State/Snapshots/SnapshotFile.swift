@@ -10,13 +10,17 @@ package enum SnapshotFile {
 
     /// - Parameter opensRows: Whether to decrypt every sealed row too, since an earlier release may have saved damaged
     ///   rows.
-    static func verify(_ reader: SnapshotReader, schema: Schema, opensRows: Bool = true) throws(SnapshotError) -> SnapshotSummary {
+    static func verify(_ reader: SnapshotReader, schema: Schema, opensRows: Bool = true) throws(SnapshotError)
+        -> SnapshotSummary
+    {
         try schema.checkTables(ofSnapshot: reader.tables)
         let shouldDecrypt = reader.tables.map { opensRows && schema.table(named: $0)?.isSealed == true }
         var plaintext: [UInt8] = []
         do {
             return try reader.readRows { number, key, value in
-                guard shouldDecrypt[number], (try? reader.keyring.openRecord(value, table: reader.tables[number], key: key, into: &plaintext)) == nil
+                guard shouldDecrypt[number],
+                    (try? reader.keyring.openRecord(value, table: reader.tables[number], key: key, into: &plaintext))
+                        == nil
                 else { return }
                 throw SnapshotError.damagedState(StateDamage(undecryptableRow: key, of: reader.tables[number]).cause)
             }

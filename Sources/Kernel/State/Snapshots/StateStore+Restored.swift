@@ -21,10 +21,13 @@ extension StateStore {
     }
 
     /// Stores a sealed row, bypassing the log and the state hash. Only for ``separateFromOriginal()`` and ``Salvage``.
-    package func sealOutsideLog(_ row: [UInt8], in table: StateTable, key: ShortBytes, _ txn: inout WriteTransaction) throws {
+    package func sealOutsideLog(_ row: [UInt8], in table: StateTable, key: ShortBytes, _ txn: inout WriteTransaction)
+        throws
+    {
         let position = try position(in: txn)
         let sealed = try keyring.sealRecord(
-            row.span.bytes, table: table.name, key: key.span.bytes, revision: position.appliedIndex, term: position.keyTerm)
+            row.span.bytes, table: table.name, key: key.span.bytes, revision: position.appliedIndex,
+            term: position.keyTerm)
         try table.raw.put(key.span.bytes, sealed.span.bytes, in: &txn)
     }
 }

@@ -12,15 +12,19 @@ extension StateStore {
     /// - Parameter spareByteCount: The space that must remain free, since a node refuses writes when its disk is nearly
     ///   full.
     /// - Throws: ``InsufficientScratchSpace``; ``SnapshotError``, `LMDBError`, ``StoreError``.
-    package static func scratch(_ backup: Backup, in directory: String, keepingFree spareByteCount: Int, schema: Schema) throws -> (
-        store: StateStore, saved: SnapshotSummary
-    ) {
+    package static func scratch(_ backup: Backup, in directory: String, keepingFree spareByteCount: Int, schema: Schema)
+        throws -> (
+            store: StateStore, saved: SnapshotSummary
+        )
+    {
         // Requires twice the file's size: a database stores rows less densely than an image, and pages that a growing
         // tree releases are not reusable at once.
         let saved = try backup.verify(schema: schema, opensRows: false)
         try InsufficientScratchSpace.check(directory, for: 2 * Int(saved.fileByteCount), keepingFree: spareByteCount)
         var path = Array("\(directory)/scratch-XXXXXX".utf8CString)
-        guard mkdtemp(&path) != nil else { throw SnapshotError.file(.init(operation: .createBeside, path: directory, errno: errno)) }
+        guard mkdtemp(&path) != nil else {
+            throw SnapshotError.file(.init(operation: .createBeside, path: directory, errno: errno))
+        }
         let scratch = String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         var configuration = Environment.Configuration(path: scratch)
         configuration.durability = .noMetaSync
@@ -28,8 +32,10 @@ extension StateStore {
         // The unlinked files remain usable while they are open.
         for name in ["data.mdb", "lock.mdb"] { unlink("\(scratch)/\(name)") }
         rmdir(scratch)
-        let store = try StateStore(environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
-        let read = try store.fill(from: try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring))
+        let store = try StateStore(
+            environment: try opened.get(), keyring: backup.keyring, scope: saved.head.header.scope, schema: schema)
+        let read = try store.fill(
+            from: try SnapshotReader(path: backup.path, offset: backup.imageOffset, keyring: backup.keyring))
         // The file may have been replaced since it was verified.
         guard read.contentHash == saved.contentHash else { throw SnapshotError.altered(frame: 0) }
         return (store, saved)
@@ -60,7 +66,9 @@ package struct InsufficientScratchSpace: Error, CustomStringConvertible {
     let freeByteCount: Int
     let neededByteCount: Int
 
-    package static func check(_ directory: String, for byteCount: Int, keepingFree spareByteCount: Int) throws(InsufficientScratchSpace) {
+    package static func check(_ directory: String, for byteCount: Int, keepingFree spareByteCount: Int)
+        throws(InsufficientScratchSpace)
+    {
         let needed = byteCount + spareByteCount
         guard let free = DiskSpace(path: directory, reserveByteCount: 0).freeByteCount, free < needed else { return }
         throw InsufficientScratchSpace(directory: directory, freeByteCount: free, neededByteCount: needed)

@@ -19,13 +19,17 @@ extension StateStore {
     package func writeSnapshot(
         to path: String, isCancelled: @escaping () -> Bool = { false }, attachment: (SnapshotOrigin) throws -> [UInt8]
     ) throws -> SnapshotSummary {
-        try writeImage(isCancelled: isCancelled, attachment: attachment) { () throws(FileFailure) in try SnapshotOutput(path: path) }
+        try writeImage(isCancelled: isCancelled, attachment: attachment) { () throws(FileFailure) in
+            try SnapshotOutput(path: path)
+        }
     }
 
     /// Like ``writeSnapshot(to:isCancelled:attachment:)``, but passes the image to `send` in chunks, in order, on this
     /// thread. The read transaction stays open for as long as `send` takes.
     @discardableResult
-    package func sendSnapshot(isCancelled: @escaping () -> Bool, to send: @escaping ([UInt8]) -> Void) throws -> SnapshotSummary {
+    package func sendSnapshot(isCancelled: @escaping () -> Bool, to send: @escaping ([UInt8]) -> Void) throws
+        -> SnapshotSummary
+    {
         try writeImage(isCancelled: isCancelled, attachment: { _ in [] }) { SnapshotStream(send) }
     }
 
@@ -56,11 +60,14 @@ extension StateStore {
             let level = try level(in: txn)
             let tables = try tablesInImage(at: level, in: txn)
             let writer = try SnapshotWriter(
-                to: output, keyring: keyring, scope: scope, position: position, level: level, tables: tables.map(\.name), attachment: bytes,
+                to: output, keyring: keyring, scope: scope, position: position, level: level,
+                tables: tables.map(\.name), attachment: bytes,
                 isCancelled: isCancelled)
             guard reader.hasChecksums else { throw StateDamage(cause: "its checksums are missing or outdated") }
             for (number, table) in tables.enumerated() {
-                try reader.forEachRow(of: table.name) { key, value in try writer.add(table: number, key: key, value: value) }
+                try reader.forEachRow(of: table.name) { key, value in
+                    try writer.add(table: number, key: key, value: value)
+                }
             }
             // Verifies the omitted tables too, since a damaged table may only appear to be empty.
             for table in self.tables.all where !tables.contains(where: { $0 === table }) {
@@ -76,7 +83,9 @@ extension StateStore {
         var filled: [StateTable] = []
         for table in tables.all where try !table.raw.isEmpty(in: txn) { filled.append(table) }
         guard level == .v0_1 else { return filled }
-        precondition(filled.allSatisfy { SnapshotFormat.tablesOfFirst.contains($0.name) }, "a table has rows only from its level on")
+        precondition(
+            filled.allSatisfy { SnapshotFormat.tablesOfFirst.contains($0.name) },
+            "a table has rows only from its level on")
         return SnapshotFormat.tablesOfFirst.compactMap { table(named: $0) }
     }
 
@@ -110,7 +119,9 @@ extension StateStore {
             // itself.
             keyring.use(term: reader.head.header.keyTerm)
             let tables = reader.tables.compactMap { table(named: $0) }
-            let summary = try reader.readRows { number, key, value in try tables[number].raw.append(key, value, in: &txn) }
+            let summary = try reader.readRows { number, key, value in
+                try tables[number].raw.append(key, value, in: &txn)
+            }
             try environment.setUnchecked(summary.head.header.level < .v0_10, in: &txn)
             willShow(summary.head.header.position.appliedIndex)
             return summary
@@ -125,7 +136,8 @@ extension StateStore {
     ///
     /// - Throws: Also ``StateDamage``, after the installation.
     @discardableResult
-    package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary {
+    package func installFromPeer(snapshot path: String, willShow: (UInt64) -> Void = { _ in }) throws -> SnapshotSummary
+    {
         try checkRows(installedFrom: try install(snapshot: path, willShow: willShow))
     }
 
@@ -147,7 +159,9 @@ extension StateStore {
         guard found.partition == scope.partition else {
             throw .foreign(what: "partition", found: found.partition, expected: scope.partition)
         }
-        guard found.region == scope.region else { throw .foreign(what: "region", found: found.region, expected: scope.region) }
+        guard found.region == scope.region else {
+            throw .foreign(what: "region", found: found.region, expected: scope.region)
+        }
     }
 }
 

@@ -12,7 +12,9 @@ final class BatchWriter {
     init(_ store: StateStore) { self.store = store }
 
     func append(_ key: RawSpan, _ value: RawSpan, to table: TableDescription) throws {
-        try write(byteCount: key.byteCount + value.byteCount) { try store.tables[table].raw.append(key, value, in: &$0) }
+        try write(byteCount: key.byteCount + value.byteCount) {
+            try store.tables[table].raw.append(key, value, in: &$0)
+        }
     }
 
     func put(_ key: RawSpan, _ value: RawSpan, in table: TableDescription) throws {

@@ -8,7 +8,8 @@ package struct ResourceFilter: Equatable, Sendable {
 
     package init(names: some Sequence<ResourceKey>, prefixes: some Sequence<ResourceKey>) {
         var shortest: [ResourceKey] = []
-        for prefix in prefixes.sorted(by: { $0.name.utf8.count < $1.name.utf8.count }) where !shortest.contains(where: prefix.starts) {
+        for prefix in prefixes.sorted(by: { $0.name.utf8.count < $1.name.utf8.count })
+        where !shortest.contains(where: prefix.starts) {
             shortest.append(prefix)
         }
         // `Set(names)` would reserve room for every repetition of a name.
@@ -16,7 +17,9 @@ package struct ResourceFilter: Equatable, Sendable {
         self.prefixes = shortest
     }
 
-    package func matches(_ resource: ResourceKey) -> Bool { names.contains(resource) || prefixes.contains(where: resource.starts) }
+    package func matches(_ resource: ResourceKey) -> Bool {
+        names.contains(resource) || prefixes.contains(where: resource.starts)
+    }
 
     /// An upper bound on the memory of a subscription with this filter: each name, its slots in two filters, and its
     /// entry in the feed.
@@ -25,7 +28,9 @@ package struct ResourceFilter: Equatable, Sendable {
 
 extension ResourceKey {
     /// Names are ASCII, for which `hasPrefix` compares memory. A loop over the bytes takes a hundred times as long.
-    fileprivate func starts(with prefix: ResourceKey) -> Bool { account == prefix.account && name.hasPrefix(prefix.name) }
+    fileprivate func starts(with prefix: ResourceKey) -> Bool {
+        account == prefix.account && name.hasPrefix(prefix.name)
+    }
 }
 
 /// Notifies watchers when a resource that they watch changes, and remembers recent changes. A change costs nothing for
@@ -169,7 +174,9 @@ package final class ChangeFeed: Sendable {
     ///
     /// - Parameter position: The log index up to which the watcher knows all changes.
     /// - Returns: A notice if there may already be changes after `position`, in which case `wake` is not called.
-    package func wait(_ subscription: Subscription, after position: UInt64, _ wake: @escaping @Sendable (ChangeNotice) -> Void) -> ChangeNotice? {
+    package func wait(
+        _ subscription: Subscription, after position: UInt64, _ wake: @escaping @Sendable (ChangeNotice) -> Void
+    ) -> ChangeNotice? {
         state.withLock { state in
             guard let filter = state.subscribers[subscription]?.filter, let start = state.start else { return nil }
             guard start <= position else { return ChangeNotice(unchangedThrough: position, index: start) }
@@ -185,14 +192,18 @@ package final class ChangeFeed: Sendable {
     ///
     /// - Returns: Whether the subscription was still waiting. If so, none of its resources changed in the entries
     ///   applied before this call.
-    package func stopWaiting(_ subscription: Subscription) -> Bool { state.withLock { $0.subscribers[subscription]?.waiting.take() } != nil }
+    package func stopWaiting(_ subscription: Subscription) -> Bool {
+        state.withLock { $0.subscribers[subscription]?.waiting.take() } != nil
+    }
 
     /// Returns the matching resources that log entries after `position` have changed, including entries that are being
     /// applied.
     ///
     /// - Returns: Nil if the feed no longer covers that range.
     package func changed(_ filter: ResourceFilter, after position: UInt64) -> Set<ResourceKey>? {
-        let changes = state.withLock { state in state.start.flatMap { $0 <= position ? Array(state.changes(after: position)) : nil } }
+        let changes = state.withLock { state in
+            state.start.flatMap { $0 <= position ? Array(state.changes(after: position)) : nil }
+        }
         return changes.map { Set($0.lazy.map(\.resource).filter(filter.matches)) }
     }
 
@@ -202,9 +213,10 @@ package final class ChangeFeed: Sendable {
         state.withLock { state in
             guard state.subscribers.isEmpty, state.start != nil else { return }
             state.idleTicks += 1
-            if state.idleTicks >= Self.idleTicksMax { 
-            state.start = nil
-            state.changes = [] }
+            if state.idleTicks >= Self.idleTicksMax {
+                state.start = nil
+                state.changes = []
+            }
         }
     }
 }

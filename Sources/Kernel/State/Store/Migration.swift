@@ -11,7 +11,8 @@ package import LMDB
 /// log entry: all nodes apply it or none, the migration resumes after a crash or a leader change, and snapshots include
 /// its progress.
 package struct Migration: Sendable {
-    package typealias Move = @Sendable (_ key: [UInt8], _ transition: inout Transition, _ txn: inout WriteTransaction) throws -> Void
+    package typealias Move =
+        @Sendable (_ key: [UInt8], _ transition: inout Transition, _ txn: inout WriteTransaction) throws -> Void
 
     /// The level from which new rows get the new layout.
     let level: FeatureLevel
@@ -22,10 +23,11 @@ package struct Migration: Sendable {
     let move: Move
 
     /// Never remove a migration from a schema, since old snapshots need it.
-    package init(level: FeatureLevel, table: String, move: @escaping Move) { 
-    self.level = level
-    self.table = table
-    self.move = move }
+    package init(level: FeatureLevel, table: String, move: @escaping Move) {
+        self.level = level
+        self.table = table
+        self.move = move
+    }
 
     /// Limits on the rows and the changes of one step. One row may become a hundred, and clients wait during a step.
     static let rowsPerStep = 100
@@ -68,7 +70,9 @@ struct MigrationStep: StateCommand {
     var requiresConfirmedTime: Bool { true }
     func wrappedKeys(of account: AccountID) -> [WrappedKey] { [] }
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
-    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.migrate(in: &txn) }
+    func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.migrate(in: &txn)
+    }
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }
@@ -101,7 +105,9 @@ extension Transition {
     mutating func migrate(in txn: inout WriteTransaction) throws -> Outcome {
         guard var progress = try store.migrationProgress(in: txn) else { return .done }
         let migration = store.migrations[progress.number]
-        guard let table = tables.all.first(where: { $0.name == migration.table }) else { preconditionFailure("a migration names one of the tables") }
+        guard let table = tables.all.first(where: { $0.name == migration.table }) else {
+            preconditionFailure("a migration names one of the tables")
+        }
         var keys: [[UInt8]] = []
         try table.raw.forEach(from: .after(progress.lastKey), in: txn) { key, _ in
             keys.append(key.withUnsafeBytes { [UInt8]($0) })

@@ -19,7 +19,8 @@ extension StateStore {
     /// - Returns: The outcome for the proposer; ``Outcome/failed(_:)`` if the command's rules refuse it.
     /// - Throws: `LMDBError`, `KeyringError` or ``StoreError``, after which the transaction must be aborted.
     package func apply(
-        _ mutation: Mutation, at index: UInt64, term: UInt64, in txn: inout WriteTransaction, deferring deferred: DeferredPendingRecords
+        _ mutation: Mutation, at index: UInt64, term: UInt64, in txn: inout WriteTransaction,
+        deferring deferred: DeferredPendingRecords
     ) throws -> Outcome {
         // Rekey commands scan the rows, and retire the keys that the deferred records would be sealed under, so those
         // are stored first.
@@ -32,9 +33,12 @@ extension StateStore {
         }
         var memory = ApplyBuffers()
         applyBuffers.withLock { swap(&memory, &$0) }
-        var transition = Transition(self, mutation, at: index, term: term, from: position, with: consume memory, deferring: deferred)
+        var transition = Transition(
+            self, mutation, at: index, term: term, from: position, with: consume memory, deferring: deferred)
         let outcome: Outcome
-        switch StateLimits.deduplicationWindow.verdict(on: try self.outcome(of: mutation.id, in: txn), basis: mutation.basis, at: index) {
+        switch StateLimits.deduplicationWindow.verdict(
+            on: try self.outcome(of: mutation.id, in: txn), basis: mutation.basis, at: index)
+        {
         case .repeated(let first):
             saveForReuse(try transition.finish(in: &txn))
             return first
@@ -49,7 +53,9 @@ extension StateStore {
     private func saveForReuse(_ memory: ApplyBuffers) { applyBuffers.withLock { $0 = memory } }
 
     /// Like ``apply(_:at:term:in:deferring:)``, but stores the pending audit records immediately.
-    package func apply(_ mutation: Mutation, at index: UInt64, term: UInt64 = 0, in txn: inout WriteTransaction) throws -> Outcome {
+    package func apply(_ mutation: Mutation, at index: UInt64, term: UInt64 = 0, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         let deferred = DeferredPendingRecords()
         let outcome = try apply(mutation, at: index, term: term, in: &txn, deferring: deferred)
         try store(deferred, in: &txn)
@@ -100,10 +106,13 @@ extension Transition {
     private static let pruneInterval: UInt64 = 64
 
     /// Returns the remembered proposals up to a log index, each with its index.
-    private func proposals(through last: UInt64, in txn: borrowing WriteTransaction) throws -> [(position: UInt64, id: ProposalID)] {
+    private func proposals(through last: UInt64, in txn: borrowing WriteTransaction) throws -> [(
+        position: UInt64, id: ProposalID
+    )] {
         var found: [(position: UInt64, id: ProposalID)] = []
         try tables.proposalOrder.raw.forEach(in: txn) { key, id in
-            guard id.byteCount == 16, let position = StateKeys.number(decoding: key), let high = StateKeys.number(decoding: id.extracting(first: 8)),
+            guard id.byteCount == 16, let position = StateKeys.number(decoding: key),
+                let high = StateKeys.number(decoding: id.extracting(first: 8)),
                 let low = StateKeys.number(decoding: id.extracting(last: 8))
             else { throw StoreError.corrupted(table: tables.proposalOrder.name) }
             guard position <= last else { return .stop }

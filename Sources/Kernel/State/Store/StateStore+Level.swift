@@ -9,7 +9,9 @@ extension StateStore {
     /// Returns the feature level of the state's layout.
     package func level(in txn: borrowing some Transaction & ~Copyable) throws -> FeatureLevel {
         guard let format = try metaText("format", in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
-        guard let level = UInt8(format).flatMap({ FeatureLevel(format: $0) }) else { throw StoreError.unknownFormat(format) }
+        guard let level = UInt8(format).flatMap({ FeatureLevel(format: $0) }) else {
+            throw StoreError.unknownFormat(format)
+        }
         return level
     }
 
@@ -22,7 +24,9 @@ extension StateStore {
         let old = try self.level(in: txn)
         guard level > old else { return }
         try setLevel(level, in: &txn)
-        guard try migrationProgress(in: txn) == nil, let first = migrations.firstIndex(where: { $0.level > old && $0.level <= level }) else { return }
+        guard try migrationProgress(in: txn) == nil,
+            let first = migrations.firstIndex(where: { $0.level > old && $0.level <= level })
+        else { return }
         try setMigrationProgress(Migration.Progress(number: first), in: &txn)
     }
 }

@@ -27,9 +27,11 @@ package final class StateStore: Sendable {
     /// Opens the state, or creates an empty one.
     ///
     /// - Throws: ``StoreError/foreign(what:found:expected:)`` when it belongs to another cluster or region,
-    ///   ``StoreError/unknownFormat(_:)``; `LMDBError`; ``StateDamage`` for a state without checksums whose rows do not pass ``checkRows()``.
+    ///   ``StoreError/unknownFormat(_:)``; `LMDBError`; ``StateDamage`` for a state without checksums whose rows do not
+    ///   pass ``checkRows()``.
     package convenience init(environment: Environment, keyring: Keyring, scope: ARNScope, schema: Schema) throws {
-        try self.init(environment: environment, keyring: keyring, scope: scope, schema: schema, migrations: schema.migrations)
+        try self.init(
+            environment: environment, keyring: keyring, scope: scope, schema: schema, migrations: schema.migrations)
     }
 
     init(environment: Environment, keyring: Keyring, scope: ARNScope, schema: Schema, migrations: [Migration]) throws {
@@ -65,14 +67,18 @@ package final class StateStore: Sendable {
         let isNew = try environment.read { txn in try tables.meta.raw.isEmpty(in: txn) }
         if isNew {
             return try environment.write { txn in
-                for (what, value) in expected { try tables.meta.raw.put(what.utf8.span.bytes, value.utf8.span.bytes, in: &txn) }
+                for (what, value) in expected {
+                    try tables.meta.raw.put(what.utf8.span.bytes, value.utf8.span.bytes, in: &txn)
+                }
                 try setLevel(.v0_1, in: &txn)
             }
         }
         try environment.read { txn in
             _ = try level(in: txn)
             for (what, value) in expected {
-                guard let found = try metaText(what, in: txn) else { throw StoreError.corrupted(table: tables.meta.name) }
+                guard let found = try metaText(what, in: txn) else {
+                    throw StoreError.corrupted(table: tables.meta.name)
+                }
                 guard found == value else { throw StoreError.foreign(what: what, found: found, expected: value) }
             }
         }
@@ -86,7 +92,9 @@ package final class StateStore: Sendable {
     // MARK: Rows, within a transaction
 
     /// Returns the decrypted row of a sealed table; nil if it does not exist.
-    package func open(_ table: StateTable, key: RawSpan, in txn: borrowing some Transaction & ~Copyable) throws -> [UInt8]? {
+    package func open(_ table: StateTable, key: RawSpan, in txn: borrowing some Transaction & ~Copyable) throws
+        -> [UInt8]?
+    {
         guard let sealed = try table.raw.get(key, in: txn) else { return nil }
         return try keyring.openRecord(sealed, table: table.name, key: key)
     }

@@ -7,7 +7,8 @@ package protocol RowGroup: Hashable, Sendable {
 
     /// Returns the row's groups, each with the time that orders the row within that group. The result must not depend
     /// on a clock.
-    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction) throws -> [Self: Timestamp]
+    static func groups(ofRow key: [UInt8], value: RawSpan, in store: StateStore, _ txn: borrowing ReadTransaction)
+        throws -> [Self: Timestamp]
 }
 
 /// An index of a table's rows by group and time, so that findings and metrics need not read a row for each secret.
@@ -20,7 +21,9 @@ package struct TableIndex<Group: RowGroup>: Sendable {
         package let time: Timestamp
         package let key: [UInt8]
 
-        package static func < (a: Entry, b: Entry) -> Bool { a.time == b.time ? a.key.lexicographicallyPrecedes(b.key) : a.time < b.time }
+        package static func < (a: Entry, b: Entry) -> Bool {
+            a.time == b.time ? a.key.lexicographicallyPrecedes(b.key) : a.time < b.time
+        }
     }
 
     /// Oldest first. No group is empty.
@@ -36,15 +39,21 @@ package struct TableIndex<Group: RowGroup>: Sendable {
     }
 
     /// Returns the row's time in the group; nil if the row is not in the group.
-    package func time(of key: [UInt8], in group: Group) -> Timestamp? { groupsByRow[key]?.first { $0.group == group }?.time }
+    package func time(of key: [UInt8], in group: Group) -> Timestamp? {
+        groupsByRow[key]?.first { $0.group == group }?.time
+    }
 
-    fileprivate mutating func update(_ table: StateTable, of store: StateStore, _ txn: borrowing ReadTransaction) throws {
-        let changed = table.changedRows.take(through: try store.position(in: txn).appliedIndex, for: ObjectIdentifier(Group.self))
+    fileprivate mutating func update(_ table: StateTable, of store: StateStore, _ txn: borrowing ReadTransaction) throws
+    {
+        let changed = table.changedRows.take(
+            through: try store.position(in: txn).appliedIndex, for: ObjectIdentifier(Group.self))
         guard let keys = changed else { return try load(table, of: store, txn) }
         for key in keys {
             readCount += 1
             var groups: [Group: Timestamp] = [:]
-            if let value = try table.raw.get(key.span.bytes, in: txn) { groups = try Group.groups(ofRow: key, value: value, in: store, txn) }
+            if let value = try table.raw.get(key.span.bytes, in: txn) {
+                groups = try Group.groups(ofRow: key, value: value, in: store, txn)
+            }
             move(key, to: groups)
         }
     }

@@ -42,7 +42,8 @@ package struct Transition {
     }
 
     init(
-        _ store: StateStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition, with buffers: ApplyBuffers,
+        _ store: StateStore, _ mutation: Mutation, at index: UInt64, term: UInt64, from position: MachinePosition,
+        with buffers: ApplyBuffers,
         deferring deferred: DeferredPendingRecords
     ) {
         self.deferred = deferred
@@ -60,27 +61,36 @@ package struct Transition {
 
     // MARK: Changes
 
-    package mutating func put(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
+    package mutating func put(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction)
+        throws(LMDBError)
+    {
         try table.raw.put(key, value, in: &txn)
         recordChange(.put, table, key, value)
     }
 
     /// Stores a row whose key sorts after all other keys of its table.
-    package mutating func append(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction) throws(LMDBError) {
+    package mutating func append(_ table: StateTable, key: RawSpan, value: RawSpan, in txn: inout WriteTransaction)
+        throws(LMDBError)
+    {
         try table.raw.append(key, value, in: &txn)
         recordChange(.put, table, key, value)
     }
 
     /// Encrypts a row directly into its storage. The row's revision is the log index, so it grows with every write.
-    package mutating func seal(_ table: StateTable, key: RawSpan, plaintext: RawSpan, in txn: inout WriteTransaction) throws {
+    package mutating func seal(_ table: StateTable, key: RawSpan, plaintext: RawSpan, in txn: inout WriteTransaction)
+        throws
+    {
         try table.raw.put(key, byteCount: Keyring.sealedByteCount(plaintext.byteCount), in: &txn) { row in
-            try store.keyring.sealRecord(plaintext, table: table.name, key: key, revision: index, term: position.keyTerm, into: row)
+            try store.keyring.sealRecord(
+                plaintext, table: table.name, key: key, revision: index, term: position.keyTerm, into: row)
             recordChange(.put, table, key, RawSpan(_unsafeBytes: UnsafeRawBufferPointer(row)))
         }
     }
 
     /// Seals the row that `encode` writes.
-    package mutating func seal(_ table: StateTable, key: RawSpan, in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void) throws {
+    package mutating func seal(
+        _ table: StateTable, key: RawSpan, in txn: inout WriteTransaction, _ encode: (inout [UInt8]) -> Void
+    ) throws {
         var plaintext: [UInt8] = []
         swap(&plaintext, &buffers.encoded)
         plaintext.removeAll(keepingCapacity: true)

@@ -13,9 +13,11 @@ package struct StateDamage: Error, Equatable, CustomStringConvertible {
         switch error {
         case let damage as StateDamage: self = damage
         case let damage as FileDamage: cause = damage.description
-        case StoreError.corrupted(let table): cause = "a row of the table \"\(table)\" is missing or contradicts the others"
+        case StoreError.corrupted(let table):
+            cause = "a row of the table \"\(table)\" is missing or contradicts the others"
         case KeyringError.notAuthentic, KeyringError.unknownKey: cause = "a row does not decrypt"
-        case let error as LMDBError where [.corrupted, .notADatabase, .incompatibleTable].contains(error.code): cause = "LMDB cannot read it"
+        case let error as LMDBError where [.corrupted, .notADatabase, .incompatibleTable].contains(error.code):
+            cause = "LMDB cannot read it"
         default: return nil
         }
     }

@@ -15,7 +15,9 @@ extension StateStore {
             try reader.forEachRow(of: TableDescription.meta.name) { key, value in
                 if key.text == "format" { format = UInt8(value.text) }
             }
-            guard format != nil || reader.nonEmptyTables.isEmpty else { throw StateDamage(cause: "it does not say which format it has") }
+            guard format != nil || reader.nonEmptyTables.isEmpty else {
+                throw StateDamage(cause: "it does not say which format it has")
+            }
             // Opening the state refuses a format that this release does not know.
             guard let level = format.flatMap({ FeatureLevel(format: $0) }) else { return }
             // Below this level, an earlier release without checksums may have run; `init` then checks the rows.
@@ -28,13 +30,16 @@ extension StateStore {
 
     /// Verifies the last commit against its checksums while the state is in use. Callable from any thread.
     ///
-    /// - Parameter didRead: Called with the number of bytes after each read. Freed pages are not reused until this returns.
+    /// - Parameter didRead: Called with the number of bytes after each read. Freed pages are not reused until this
+    ///   returns.
     /// - Throws: ``StateDamage``, `LMDBError`, or what `didRead` throws.
     package func verify(didRead: @escaping (Int) throws -> Void = { _ in }) throws {
         try StateDamage.translating {
             try environment.readFile { reader, _ in
                 reader.didRead = didRead
-                guard try reader.verify() == .intact else { throw StateDamage(cause: "its checksums are missing or outdated") }
+                guard try reader.verify() == .intact else {
+                    throw StateDamage(cause: "its checksums are missing or outdated")
+                }
             }
         }
     }
@@ -51,7 +56,8 @@ extension StateStore {
             for table in schema.tables where table.isSealed {
                 try environment.read { txn in
                     try tables[table].raw.forEach(in: txn) { key, sealed in
-                        guard (try? keyring.openRecord(sealed, table: table.name, key: key, into: &plaintext)) == nil else { return .continue }
+                        guard (try? keyring.openRecord(sealed, table: table.name, key: key, into: &plaintext)) == nil
+                        else { return .continue }
                         throw StateDamage(undecryptableRow: key, of: table.name)
                     }
                 }

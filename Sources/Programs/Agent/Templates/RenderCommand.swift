@@ -63,7 +63,8 @@ package struct RenderCommand: AsyncParsableCommand {
         guard let output else { return nil }
         return OutputFile(
             path: try RawSetting(text: output, origin: "--output").parse(SettingParser.file),
-            mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.mode(_:)) ?? SecretFileSpec.modeDefault,
+            mode: try mode.map { RawSetting(text: $0, origin: "--mode") }?.parse(SecretFileSpec.mode(_:))
+                ?? SecretFileSpec.modeDefault,
             owner: try owner.map { RawSetting(text: $0, origin: "--owner") }?.parse(FileOwner.read))
     }
 
@@ -72,7 +73,9 @@ package struct RenderCommand: AsyncParsableCommand {
         let isWritten = text.withUnsafeBytes {
             isatty(STDOUT_FILENO) == 1 ? FileHandles.write($0) : FileHandles.writeUnchanged($0, to: STDOUT_FILENO)
         }
-        guard isWritten else { throw CommandFailure(description: "the output could not be written: \(String(cString: strerror(errno)))") }
+        guard isWritten else {
+            throw CommandFailure(description: "the output could not be written: \(String(cString: strerror(errno)))")
+        }
     }
 
     private func report(_ text: SecretBytes, _ used: [FetchedVersion]) -> SecretBytes {

@@ -33,7 +33,9 @@ struct Template: Sendable {
         }
     }
 
-    var references: [ValueReference] { parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } } }
+    var references: [ValueReference] {
+        parts.compactMap { if case .placeholder(let placeholder) = $0 { placeholder.reference } else { nil } }
+    }
 
     /// - Throws: ``ClientFailure`` with the line of the first placeholder that cannot be filled.
     func render(_ readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
@@ -47,7 +49,9 @@ struct Template: Sendable {
                 }
             pieces.append(piece)
             byteCount += piece.count
-            guard byteCount <= Self.byteCountMax else { throw ClientFailure("the result of '\(path)' is \(Self.tooLarge)") }
+            guard byteCount <= Self.byteCountMax else {
+                throw ClientFailure("the result of '\(path)' is \(Self.tooLarge)")
+            }
         }
         return SecretBytes(count: byteCount) { output in
             var cursor = ByteCursor(output)
@@ -60,12 +64,16 @@ struct Template: Sendable {
     private func value(of placeholder: Placeholder, in readings: FetchedVersions) throws(ClientFailure) -> SecretBytes {
         let place = "line \(placeholder.line) of '\(path)'"
         var value: SecretBytes
-        do throws(ClientFailure) { value = try readings.value(of: placeholder.reference) } catch { throw error.withContext(place) }
+        do throws(ClientFailure) { value = try readings.value(of: placeholder.reference) } catch {
+            throw error.withContext(place)
+        }
         do throws(InvalidValue) {
             if placeholder.filters.isEmpty { try TemplateFilter.requireText(value, allowsNUL: false) }
             for filter in placeholder.filters {
                 value = try filter.apply(to: value)
-                guard value.count <= Self.byteCountMax else { throw InvalidValue("becomes \(Self.tooLarge); use fewer filters") }
+                guard value.count <= Self.byteCountMax else {
+                    throw InvalidValue("becomes \(Self.tooLarge); use fewer filters")
+                }
             }
         } catch { throw ClientFailure("\(place): the value of '\(placeholder.reference)' \(error.reason)") }
         return value

@@ -30,7 +30,10 @@ enum TemplateFilter: String, CaseIterable, Sendable {
 
     static func requireText(_ value: SecretBytes, allowsNUL: Bool) throws(InvalidValue) {
         let (isInvalidUTF8, hasNUL) = value.withUnsafeBytes { bytes in
-            (transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in }), bytes.contains(0))
+            (
+                transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in }),
+                bytes.contains(0)
+            )
         }
         guard !isInvalidUTF8 else { throw InvalidValue("is not UTF-8 text; use |base64") }
         guard allowsNUL || !hasNUL else { throw InvalidValue("has a NUL byte; use |base64") }
@@ -64,7 +67,8 @@ enum TemplateFilter: String, CaseIterable, Sendable {
         case "\"": #"\""#
         case "\\": #"\\"#
         case "\n": #"\n"#
-        case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{2028}", "\u{2029}", "\u{FEFF}", "\u{FFFE}", "\u{FFFF}": JSONEscape.byNumber(scalar)
+        case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{2028}", "\u{2029}", "\u{FEFF}", "\u{FFFE}", "\u{FFFF}":
+            JSONEscape.byNumber(scalar)
         default: nil
         }
     }

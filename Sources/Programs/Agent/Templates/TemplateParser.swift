@@ -40,8 +40,11 @@ struct TemplateParser {
     /// text.
     private static func beginsPlaceholder(_ inside: ArraySlice<UInt8>) -> Bool {
         let start = inside.drop(while: isBlank)
-        let word = start.prefix { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) || $0 == UInt8(ascii: "-") }
-        return ["secret", "secrets", "ssm", "ssm-secure", "resolve"].contains(String(decoding: word, as: UTF8.self).lowercased())
+        let word = start.prefix {
+            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) || $0 == UInt8(ascii: "-")
+        }
+        return ["secret", "secrets", "ssm", "ssm-secure", "resolve"].contains(
+            String(decoding: word, as: UTF8.self).lowercased())
             && start[word.endIndex...].drop(while: isBlank).first == UInt8(ascii: ":")
     }
 
@@ -50,14 +53,20 @@ struct TemplateParser {
     /// Consumes the placeholder at the start of ``rest``.
     private mutating func placeholder(after previous: UInt8?) throws(InvalidValue) -> Template.Placeholder {
         let inside = rest.dropFirst(Self.open.count)
-        let end = inside.indices.first { inside[$0] == UInt8(ascii: "\n") || [Self.open, Self.close].contains(where: inside[$0...].starts) }
-        guard let end, inside[end...].starts(with: Self.close) else { throw InvalidValue("a placeholder is not closed; end it with }} on its line") }
+        let end = inside.indices.first {
+            inside[$0] == UInt8(ascii: "\n") || [Self.open, Self.close].contains(where: inside[$0...].starts)
+        }
+        guard let end, inside[end...].starts(with: Self.close) else {
+            throw InvalidValue("a placeholder is not closed; end it with }} on its line")
+        }
         rest = inside[end...].dropFirst(Self.close.count)
         let fields = inside[..<end].split(separator: UInt8(ascii: "|"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self).trimmed }
         let filters = try fields.dropFirst().map(TemplateFilter.read)
         if let last = filters.last { try check(last, after: previous) }
-        do throws(InvalidValue) { return Template.Placeholder(reference: try Self.reference(fields[0]), filters: filters, line: line) } catch {
+        do throws(InvalidValue) {
+            return Template.Placeholder(reference: try Self.reference(fields[0]), filters: filters, line: line)
+        } catch {
             throw InvalidValue("'\(fields[0])' \(error.reason)")
         }
     }
@@ -84,7 +93,8 @@ struct TemplateParser {
             throw InvalidValue("|\(filter.rawValue) adds the quotes itself; remove those around the placeholder")
         }
         if filter == .shell, rest.first == UInt8(ascii: "\r") {
-            throw InvalidValue("the line ends with CRLF, and a shell would add the CR to the value; save the template with LF")
+            throw InvalidValue(
+                "the line ends with CRLF, and a shell would add the CR to the value; save the template with LF")
         }
     }
 }

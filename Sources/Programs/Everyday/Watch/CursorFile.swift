@@ -7,14 +7,18 @@ struct CursorFile: Sendable {
 
     let path: String
 
-    init(path: String) throws(CommandFailure) { self.path = try RawSetting(text: path, origin: "--cursor-file").parse(SettingParser.path) }
+    init(path: String) throws(CommandFailure) {
+        self.path = try RawSetting(text: path, origin: "--cursor-file").parse(SettingParser.path)
+    }
 
     /// - Returns: Nil if the file is missing or empty.
     /// - Throws: If the file is not a cursor file, so that ``write(_:)`` does not overwrite it.
     func read() throws(CommandFailure) -> String? {
         var status = stat()
         if lstat(path, &status) != 0 {
-            guard errno == ENOENT else { throw CommandFailure(description: "cannot reach '\(path)': \(String(cString: strerror(errno)))") }
+            guard errno == ENOENT else {
+                throw CommandFailure(description: "cannot reach '\(path)': \(String(cString: strerror(errno)))")
+            }
             return nil
         }
         guard status.st_mode & S_IFMT == S_IFREG else { throw refusal("is not a regular file") }
@@ -27,6 +31,7 @@ struct CursorFile: Sendable {
     func write(_ cursor: String) throws(CommandFailure) { try TextFile.write(cursor + "\n", to: path) }
 
     private func refusal(_ reason: String) -> CommandFailure {
-        CommandFailure(description: "'\(path)' (--cursor-file) \(reason); name a new file, or one that this command wrote")
+        CommandFailure(
+            description: "'\(path)' (--cursor-file) \(reason); name a new file, or one that this command wrote")
     }
 }

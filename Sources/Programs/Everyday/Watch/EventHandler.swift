@@ -21,7 +21,8 @@ enum EventHandler: Sendable {
         case .command(let text):
             var retry = RetrySchedule(due: .now)
             while let problem = try await Self.run(text, for: event) {
-                logger.warning("the command failed; retrying", metadata: ["secret": "\(event.name ?? "")", "reason": "\(problem)"])
+                logger.warning(
+                    "the command failed; retrying", metadata: ["secret": "\(event.name ?? "")", "reason": "\(problem)"])
                 retry.recordFailure(at: .now, jitter: .random(in: 0...1))
                 try await Task.sleep(until: retry.due)
             }

@@ -18,13 +18,20 @@ struct SecretWatchCommand: AsyncParsableCommand {
     @Argument(help: "Name or ARN of a secret; ssm:NAME for a parameter.", completion: .secretName)
     var names: [String] = []
 
-    @Option(help: "Watch all names that start with this; '' for all secrets; ssm:/PATH for parameters. Can be repeated.", completion: .secretName)
+    @Option(
+        help: "Watch all names that start with this; '' for all secrets; ssm:/PATH for parameters. Can be repeated.",
+        completion: .secretName)
     var prefix: [String] = []
 
-    @Option(help: ArgumentHelp("Run this with /bin/sh for each change, which it gets as JSON on standard input.", valueName: "command"))
+    @Option(
+        help: ArgumentHelp(
+            "Run this with /bin/sh for each change, which it gets as JSON on standard input.", valueName: "command"))
     var exec: String?
 
-    @Option(help: ArgumentHelp("Keep the position in this file, and continue from it at the next start.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp(
+            "Keep the position in this file, and continue from it at the next start.", valueName: "file"),
+        completion: .file())
     var cursorFile: String?
 
     @Option(help: "Output: json or text.")
@@ -33,16 +40,24 @@ struct SecretWatchCommand: AsyncParsableCommand {
     @OptionGroup(title: "The cluster, and who calls it (default: the AWS_... variables)") var identity: IdentityOptions
 
     func validate() throws {
-        guard !names.isEmpty || !prefix.isEmpty else { throw ValidationError("name a secret, or give --prefix; --prefix '' watches all secrets") }
-        guard exec?.trimmed != "" else { throw ValidationError("--exec is empty; give a command, or leave the option out") }
+        guard !names.isEmpty || !prefix.isEmpty else {
+            throw ValidationError("name a secret, or give --prefix; --prefix '' watches all secrets")
+        }
+        guard exec?.trimmed != "" else {
+            throw ValidationError("--exec is empty; give a command, or leave the option out")
+        }
         if let name = names.first(where: { $0.contains("#") }) {
-            throw ValidationError("'\(name.asOneLine)' names a member, but only a whole secret can be watched; leave out the part from '#' on")
+            throw ValidationError(
+                "'\(name.asOneLine)' names a member, but only a whole secret can be watched; leave out the part from '#' on"
+            )
         }
         if let pattern = (names + prefix).first(where: { $0.contains("*") }) {
-            throw ValidationError("'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix, without '*'")
+            throw ValidationError(
+                "'\(pattern.asOneLine)' is a pattern; give the start of the names with --prefix, without '*'")
         }
         if let path = names.first(where: { $0.hasPrefix(ValueReference.parameterPrefix) && $0.hasSuffix("/") }) {
-            throw ValidationError("'\(path.asOneLine)' is a path; to watch the parameters below it, give it with --prefix")
+            throw ValidationError(
+                "'\(path.asOneLine)' is a path; to watch the parameters below it, give it with --prefix")
         }
     }
 
@@ -50,9 +65,11 @@ struct SecretWatchCommand: AsyncParsableCommand {
         let events = ProcessEvents(hangup: .stop)
         let logger = Logger(label: "conclave.watch") { _ in JSONLogHandler(logLevel: .notice) }
         let loop = WatchLoop(
-            references: try names.map(Self.reference), prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
+            references: try names.map(Self.reference),
+            prefixes: prefix.filter { ValueReference.parameterPart(of: $0) == nil }, paths: try paths(),
             client: try FailoverClient(try identity.source()),
-            file: try cursorFile.map { try CursorFile(path: $0) }, handler: exec.map { .command($0) } ?? .show(format), logger: logger)
+            file: try cursorFile.map { try CursorFile(path: $0) }, handler: exec.map { .command($0) } ?? .show(format),
+            logger: logger)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await loop.run() }
             group.addTask { for await event in events.events where event == .stop { break } }
@@ -65,7 +82,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
         guard ValueReference.parameterPart(of: name) != nil else { return ValueReference(id: name) }
         let reference = try RawSetting(text: name, origin: "NAME").parse(ValueReference.parse)
         guard reference.source.stage == nil, reference.source.versionID == nil else {
-            throw ValidationError("'\(name)' names a version, but only a whole parameter can be watched; leave out the part from the last ':' on")
+            throw ValidationError(
+                "'\(name)' names a version, but only a whole parameter can be watched; leave out the part from the last ':' on"
+            )
         }
         return reference
     }
@@ -73,7 +92,9 @@ struct SecretWatchCommand: AsyncParsableCommand {
     private func paths() throws -> [String] {
         try prefix.compactMap { text in
             guard let part = ValueReference.parameterPart(of: text) else { return nil }
-            return try RawSetting(text: text, origin: "--prefix").parse { _ throws(InvalidValue) in try ValueReference.parseParameterPath(part) }
+            return try RawSetting(text: text, origin: "--prefix").parse { _ throws(InvalidValue) in
+                try ValueReference.parseParameterPath(part)
+            }
         }
     }
 }

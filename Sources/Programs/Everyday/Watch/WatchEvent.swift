@@ -18,11 +18,16 @@ struct WatchEvent: Encodable, Sendable {
 
     static let readAgain = WatchEvent(event: .readAgain)
 
-    var text: String { [time, event.rawValue, name, versionId].compactMap { $0?.asOneLine }.joined(separator: "  ") + "\n" }
+    var text: String {
+        [time, event.rawValue, name, versionId].compactMap { $0?.asOneLine }.joined(separator: "  ") + "\n"
+    }
 
     /// The environment variables for the command. All are always set, so that none is inherited.
     var variables: [String: String] {
-        ["SECRET_EVENT": event.rawValue, "SECRET_NAME": name ?? "", "SECRET_ARN": arn ?? "", "SECRET_VERSION_ID": versionId ?? ""]
+        [
+            "SECRET_EVENT": event.rawValue, "SECRET_NAME": name ?? "", "SECRET_ARN": arn ?? "",
+            "SECRET_VERSION_ID": versionId ?? "",
+        ]
     }
 }
 
@@ -31,7 +36,8 @@ extension WatchEvent {
         // Prefix a parameter's name, since a secret may have the same name. `conclave secret get` accepts this form.
         let name = change.kind == .parameter ? ValueReference.parameterPrefix + change.name : change.name
         self.init(
-            event: change.isDeleted ? .deleted : .changed, name: name, arn: change.arn, time: change.time, versionId: change.versionID,
+            event: change.isDeleted ? .deleted : .changed, name: name, arn: change.arn, time: change.time,
+            versionId: change.versionID,
             labels: change.isDeleted ? nil : change.labels)
     }
 }

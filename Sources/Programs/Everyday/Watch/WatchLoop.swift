@@ -20,9 +20,12 @@ struct WatchLoop: Sendable {
     func run() async throws {
         let saved = try file?.read()
         var watch = WatchClient(
-            WatchTargets(references, prefixes: prefixes, paths: paths), after: saved, settings: client.settings, nodes: client.nodes, logger: logger)
+            WatchTargets(references, prefixes: prefixes, paths: paths), after: saved, settings: client.settings,
+            nodes: client.nodes, logger: logger)
         var page: ChangePage
-        do throws(ClientFailure) { page = try await watch.next() } catch { throw explained(error, hasCursor: saved != nil) }
+        do throws(ClientFailure) { page = try await watch.next() } catch {
+            throw explained(error, hasCursor: saved != nil)
+        }
         // On a first start there are no missed changes to report, so only save the cursor.
         if saved != nil { try await handle(page) } else { try file?.write(page.cursor) }
         await warnOfMissingNames()
@@ -34,7 +37,9 @@ struct WatchLoop: Sendable {
     }
 
     private func handle(_ page: ChangePage) async throws {
-        for event in (page.mustReadAgain ? [.readAgain] : []) + page.changes.map(WatchEvent.init) { try await handler.handle(event, logger: logger) }
+        for event in (page.mustReadAgain ? [.readAgain] : []) + page.changes.map(WatchEvent.init) {
+            try await handler.handle(event, logger: logger)
+        }
         try file?.write(page.cursor)
     }
 
@@ -51,7 +56,9 @@ struct WatchLoop: Sendable {
                 // A session or key may have been replaced during the wait, so a non-retryable error is fatal only when
                 // it occurs twice in a row.
                 guard error.isRetryable || last?.isRetryable != false else { throw explained(error, hasCursor: false) }
-                if last == nil { logger.warning("cannot watch for changes; retrying", metadata: ["reason": "\(error)"]) }
+                if last == nil {
+                    logger.warning("cannot watch for changes; retrying", metadata: ["reason": "\(error)"])
+                }
                 last = error
             }
             retry.recordFailure(at: .now, jitter: .random(in: 0...1))
@@ -60,7 +67,9 @@ struct WatchLoop: Sendable {
     }
 
     private func explained(_ failure: ClientFailure, hasCursor: Bool) -> ClientFailure {
-        if failure.isUnknownOperation { return ClientFailure("the cluster cannot push changes yet; upgrade all its nodes to release 0.9.0") }
+        if failure.isUnknownOperation {
+            return ClientFailure("the cluster cannot push changes yet; upgrade all its nodes to release 0.9.0")
+        }
         guard let file, hasCursor, failure.code == "InvalidParameterException" else { return failure }
         return ClientFailure("\(failure) (if '\(file.path)' is damaged, remove it to watch from now on)")
     }
@@ -72,8 +81,13 @@ struct WatchLoop: Sendable {
         for source in references.map(\.source) {
             let name = source.id
             if source.kind == .parameter {
-                guard let answer = try? await client.call("GetParameter", of: ParameterEntry.service, { $0.member("Name", name) }) else { break }
-                if answer.code == "ParameterNotFound" { logger.warning("there is no such parameter yet", metadata: ["parameter": "\(name)"]) }
+                guard
+                    let answer = try? await client.call(
+                        "GetParameter", of: ParameterEntry.service, { $0.member("Name", name) })
+                else { break }
+                if answer.code == "ParameterNotFound" {
+                    logger.warning("there is no such parameter yet", metadata: ["parameter": "\(name)"])
+                }
                 continue
             }
             guard let answer = try? await client.call("DescribeSecret", { $0.member("SecretId", name) }) else { break }

@@ -19,11 +19,13 @@ struct EnvironmentReader {
         /// because that name is part of the value.
         var warning: String? {
             guard keepsReference, let name, case .success = value else { return nil }
-            return "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, give --dialect shell or compose"
+            return
+                "\(name) has a reference to an earlier variable, which was kept as text; to fill it in, give --dialect shell or compose"
         }
     }
 
-    private static let continuationError = InvalidValue("seems to be a part of a value of several lines; put all of that value in quotes")
+    private static let continuationError = InvalidValue(
+        "seems to be a part of a value of several lines; put all of that value in quotes")
 
     private var scanner: EnvironmentScanner
     private var entries: [Entry] = []
@@ -46,7 +48,8 @@ struct EnvironmentReader {
     ///   - dialect: The tool whose rules apply.
     ///   - allowsEncrypted: Whether a reference may expand to ciphertext.
     /// - Returns: The entries in file order, with one entry per name.
-    static func read(_ text: SecretBytes, dialect: EnvironmentDialect? = nil, allowsEncrypted: Bool = false) -> [Entry] {
+    static func read(_ text: SecretBytes, dialect: EnvironmentDialect? = nil, allowsEncrypted: Bool = false) -> [Entry]
+    {
         var entries: [Entry] = []
         _ = SecretBytes(count: ValueBuilder.byteCountMax) { space in
             entries = text.withUnsafeBytes { bytes in
@@ -64,11 +67,14 @@ struct EnvironmentReader {
         var lastLine = 0
         while scanner.skipToStatement() {
             let line = currentLine()
-            if line > lastLine + 1 { 
-            previous = nil
-            ambiguousStart = nil }
+            if line > lastLine + 1 {
+                previous = nil
+                ambiguousStart = nil
+            }
             if isContinuation(scanner.line) {
-                add(EnvironmentStatement(value: .failure(Self.continuationError), trailingText: scanner.takeLine()), line: line)
+                add(
+                    EnvironmentStatement(value: .failure(Self.continuationError), trailingText: scanner.takeLine()),
+                    line: line)
             } else {
                 let statements = scanner.takeStatements()
                 if statements.isEmpty { previous = nil }
@@ -79,16 +85,22 @@ struct EnvironmentReader {
         }
         guard scanner.hasHalted, let line = entries.last?.line else { return }
         let cause = scanner.leavesQuoteOpen ? "may lack a closing quotation mark" : "is shell code that is not run"
-        let objection = InvalidValue("is not certain, because line \(line) may change it: that line \(cause); correct it first")
+        let objection = InvalidValue(
+            "is not certain, because line \(line) may change it: that line \(cause); correct it first")
         for index in entries.indices where entries[index].name != nil { entries[index].value = .failure(objection) }
     }
 
     /// Adds the range of skipped lines to the error. A value with no closing quote swallows the variables below it,
     /// which then get no entries.
-    private mutating func annotatingUnreadLines(_ statement: EnvironmentStatement, from line: Int) -> EnvironmentStatement {
-        guard scanner.leavesQuoteOpen, !scanner.hasHalted, case .failure(let objection) = statement.value else { return statement }
+    private mutating func annotatingUnreadLines(_ statement: EnvironmentStatement, from line: Int)
+        -> EnvironmentStatement
+    {
+        guard scanner.leavesQuoteOpen, !scanner.hasHalted, case .failure(let objection) = statement.value else {
+            return statement
+        }
         var statement = statement
-        let unread = "Lines \(line) to \(currentLine()) were not read: a closing quotation mark may be missing in line \(line)"
+        let unread =
+            "Lines \(line) to \(currentLine()) were not read: a closing quotation mark may be missing in line \(line)"
         statement.value = .failure(InvalidValue("\(objection.reason). \(unread)"))
         return statement
     }
@@ -105,21 +117,26 @@ struct EnvironmentReader {
         var statement = statement
         // Some dialects leave the carriage return of a Windows line ending in the text.
         statement.trailingText = statement.trailingText?.trimmingEnd { $0 == "\r" }
-        if let name = statement.name, let ambiguousStart, !statement.hasBrokenQuotes, statement.trailingText.map(UnquotedLines.closesQuote) == true {
+        if let name = statement.name, let ambiguousStart, !statement.hasBrokenQuotes,
+            statement.trailingText.map(UnquotedLines.closesQuote) == true
+        {
             markAmbiguous(name)
             statement.name = nil
             statement.value = .failure(Self.partOfValue(because: "line \(entries[ambiguousStart - 1].line)"))
         }
         let isFragment = statement.name == nil && statement.trailingText.map(UnquotedLines.standsAlone) == false
         if isFragment { refuseContinuedEntries(in: line) }
-        entries.append(Entry(name: statement.name, line: line, value: statement.value, keepsReference: statement.keepsReference))
+        entries.append(
+            Entry(name: statement.name, line: line, value: statement.value, keepsReference: statement.keepsReference))
         if isFragment || (statement.hasBrokenQuotes && ambiguousStart == nil) { ambiguousStart = entries.count }
         previous = statement
     }
 
     /// - Parameter lines: Describes the unreadable lines that make a well-formed assignment ambiguous.
     private static func partOfValue(because lines: String) -> InvalidValue {
-        InvalidValue("seems to be a part of a value of several lines, because \(lines) cannot be read; correct that first, or put the value in quotes")
+        InvalidValue(
+            "seems to be a part of a value of several lines, because \(lines) cannot be read; correct that first, or put the value in quotes"
+        )
     }
 
     /// Rejects the earlier entries that the unreadable `line` may be a continuation of.
@@ -139,17 +156,22 @@ struct EnvironmentReader {
 
     /// Skips the remaining lines of an unquoted PEM key, JSON value or here-document.
     private mutating func skipRestOfBlock() {
-        guard let text = previous?.trailingText, let ending = UnquotedLines.terminator(after: text, isValue: previous?.name != nil),
+        guard let text = previous?.trailingText,
+            let ending = UnquotedLines.terminator(after: text, isValue: previous?.name != nil),
             !missingTerminators.contains(ending)
         else { return }
         let start = scanner.cursor.position
         var isFound = false
-        while !isFound, scanner.cursor.next() != nil { isFound = ending.matches(scanner.takeLine().trimmingEnd { $0.isOne(of: " \t\r") }) }
+        while !isFound, scanner.cursor.next() != nil {
+            isFound = ending.matches(scanner.takeLine().trimmingEnd { $0.isOne(of: " \t\r") })
+        }
         switch ending {
         case .contains where !isFound, .begins where !isFound:
             missingTerminators.insert(ending)
             scanner.cursor.position = start
-            if text.begins(with: "-----BEGIN ") { refuseLast("begins a text of several lines; put all of it in double quotes") }
+            if text.begins(with: "-----BEGIN ") {
+                refuseLast("begins a text of several lines; put all of it in double quotes")
+            }
         default:
             refuseLast("begins a text of several lines, up to line \(currentLine()); put all of it in quotes")
             let skipped = scanner.cursor.text[start..<scanner.cursor.position]
@@ -194,13 +216,16 @@ struct EnvironmentReader {
                 merged.append(entry)
                 continue
             }
-            merged[place].value = takesLast || Self.areSame(merged[place].value, entry.value) ? entry.value : .failure(repeated)
+            merged[place].value =
+                takesLast || Self.areSame(merged[place].value, entry.value) ? entry.value : .failure(repeated)
             if entry.keepsReference { merged[place].keepsReference = true }
         }
         return merged
     }
 
-    private static func areSame(_ left: Result<SecretBytes, InvalidValue>, _ right: Result<SecretBytes, InvalidValue>) -> Bool {
+    private static func areSame(_ left: Result<SecretBytes, InvalidValue>, _ right: Result<SecretBytes, InvalidValue>)
+        -> Bool
+    {
         guard case .success(let left) = left, case .success(let right) = right else { return false }
         return left.withUnsafeBytes { left in right.withUnsafeBytes { left.elementsEqual($0) } }
     }

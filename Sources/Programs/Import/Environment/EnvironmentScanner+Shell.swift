@@ -5,11 +5,14 @@ internal import CommandLine
 extension EnvironmentScanner {
     /// Commands that can set variables or control which lines are executed.
     private static let controlCommands = [
-        ".", "!", "{", "}", "[[", "alias", "builtin", "case", "command", "coproc", "declare", "do", "done", "elif", "else", "esac", "eval", "exec",
-        "exit", "export", "fi", "for", "function", "getopts", "if", "let", "local", "mapfile", "printf", "read", "readarray", "readonly", "return",
+        ".", "!", "{", "}", "[[", "alias", "builtin", "case", "command", "coproc", "declare", "do", "done", "elif",
+        "else", "esac", "eval", "exec",
+        "exit", "export", "fi", "for", "function", "getopts", "if", "let", "local", "mapfile", "printf", "read",
+        "readarray", "readonly", "return",
         "select", "shopt", "source", "then", "time", "trap", "typeset", "unset", "until", "while",
     ]
-    private static let commandSubstitutionReason = "has a command in it, which is not run; write the value itself, in single quotes"
+    private static let commandSubstitutionReason =
+        "has a command in it, which is not run; write the value itself, in single quotes"
 
     mutating func takeShellLine() -> [EnvironmentStatement] {
         let line = self.line
@@ -17,7 +20,8 @@ extension EnvironmentScanner {
         repeat { statements += takeCommand(in: line) } while !hasHalted && cursor.take(";")
         guard hasHalted else { return statements }
         cursor.position = cursor.text.endIndex
-        let reason = "is shell code that is not run, or has an open quote; the rest of the file is not read. Leave only assignments in it"
+        let reason =
+            "is shell code that is not run, or has an open quote; the rest of the file is not read. Leave only assignments in it"
         return statements + [EnvironmentStatement(value: .failure(InvalidValue(reason)))]
     }
 
@@ -45,15 +49,19 @@ extension EnvironmentScanner {
         if let command {
             // Ignore `set`, since such files often begin with `set -a`.
             if assignments.isEmpty { return command.elementsEqual("set".utf8) ? [] : [.invalidLine(line)] }
-            let objection = InvalidValue("is followed by a command, so that a shell does not keep it; put a value with blanks in quotes")
-            assignments = assignments.map { EnvironmentStatement(name: $0.name, value: .failure(objection), trailingText: line) }
+            let objection = InvalidValue(
+                "is followed by a command, so that a shell does not keep it; put a value with blanks in quotes")
+            assignments = assignments.map {
+                EnvironmentStatement(name: $0.name, value: .failure(objection), trailingText: line)
+            }
         }
         for assignment in assignments { define(assignment) }
         return assignments
     }
 
     private static func maySetVariables(_ command: TextSlice) -> Bool {
-        controlCommands.contains { command.elementsEqual($0.utf8) } || command.characters.contains { $0.isOne(of: "$`\\[") }
+        controlCommands.contains { command.elementsEqual($0.utf8) }
+            || command.characters.contains { $0.isOne(of: "$`\\[") }
     }
 
     /// - Returns: False at the end of the command.
@@ -100,8 +108,11 @@ extension EnvironmentScanner {
                 if cursor.peek == "\r" { value.refuse(Self.carriageReturnReason) }
                 value.append(cursor.next() ?? "\\")
             case "$": if cursor.take("'") { takeEscapedString() } else { takeExpansion(isQuoted: false) }
-            case "~" where allowsTildeExpansion: value.refuse("has ~ for a home directory, which is not filled in; write the value itself, in single quotes")
-            case "{" where isExport: value.refuse("has braces, which a shell may expand after 'export'; put the value in single quotes")
+            case "~" where allowsTildeExpansion:
+                value.refuse(
+                    "has ~ for a home directory, which is not filled in; write the value itself, in single quotes")
+            case "{" where isExport:
+                value.refuse("has braces, which a shell may expand after 'export'; put the value in single quotes")
             case "\r": value.refuse(Self.carriageReturnReason)
             default: value.append(character)
             }
@@ -112,9 +123,10 @@ extension EnvironmentScanner {
 
     private mutating func close(_ mark: String, from start: Int) {
         noteLineEnds(in: cursor.text[start..<cursor.position])
-        if !cursor.take(mark) { 
-        hasHalted = true
-        leavesQuoteOpen = true }
+        if !cursor.take(mark) {
+            hasHalted = true
+            leavesQuoteOpen = true
+        }
     }
 
     private mutating func takeDoubleQuoted() {
@@ -145,7 +157,8 @@ extension EnvironmentScanner {
             }
             switch cursor.next() {
             case "e", "E": value.append("\u{1B}")
-            case let letter? where letter.isOne(of: "abfnrtv\\'\"?"): value.append(Self.controlEscapes[letter] ?? letter)
+            case let letter? where letter.isOne(of: "abfnrtv\\'\"?"):
+                value.append(Self.controlEscapes[letter] ?? letter)
             default: value.refuse("has an escape in $'...' that is not read; write the character itself")
             }
         }
@@ -155,7 +168,9 @@ extension EnvironmentScanner {
     private mutating func takeByte(radix: Int, digitsMax: Int) -> Unicode.Scalar? {
         var number = 0
         var count = 0
-        while count < digitsMax, let character = cursor.peek, let digit = Character(character).hexDigitValue, digit < radix {
+        while count < digitsMax, let character = cursor.peek, let digit = Character(character).hexDigitValue,
+            digit < radix
+        {
             number = number * radix + digit
             count += 1
             cursor.position += 1
@@ -177,7 +192,9 @@ extension EnvironmentScanner {
         } else {
             value.append("$")
         }
-        if cursor.rest.begins(with: "\\\n") { value.refuse("has a reference that continues on the next line; write it on one line") }
+        if cursor.rest.begins(with: "\\\n") {
+            value.refuse("has a reference that continues on the next line; write it on one line")
+        }
     }
 
     private mutating func skipBackticks() {

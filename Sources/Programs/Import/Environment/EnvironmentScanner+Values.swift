@@ -3,7 +3,8 @@ extension EnvironmentScanner {
     static let controlEscapes: [Unicode.Scalar: Unicode.Scalar] = [
         "a": "\u{7}", "b": "\u{8}", "f": "\u{C}", "n": "\n", "r": "\r", "t": "\t", "v": "\u{B}",
     ]
-    static let carriageReturnReason = "has a carriage return, which this dialect does not take for a line end; save the file with Unix line ends"
+    static let carriageReturnReason =
+        "has a carriage return, which this dialect does not take for a line end; save the file with Unix line ends"
 
     /// Parses the text after the equals sign.
     ///
@@ -25,12 +26,17 @@ extension EnvironmentScanner {
         let comment = commentPosition(in: line)
         let text = line[..<(comment ?? line.endIndex)].trimmingEnd { $0.isOne(of: dialect == .node ? " \r" : " \t\r") }
         checkUnquoted(text)
-        if dialect == nil, comment != nil, Self.hasOpenQuote(text) { refuseAmbiguity("has a blank and # behind an open quotation mark") }
-        if dialect == nil, isShellSyntax, let ambiguity = Self.shellAmbiguity(cursor.text[start..<text.endIndex], isExported: isExported) {
+        if dialect == nil, comment != nil, Self.hasOpenQuote(text) {
+            refuseAmbiguity("has a blank and # behind an open quotation mark")
+        }
+        if dialect == nil, isShellSyntax,
+            let ambiguity = Self.shellAmbiguity(cursor.text[start..<text.endIndex], isExported: isExported)
+        {
             refuseAmbiguity(ambiguity)
         }
         decode(text, mark: nil)
-        return EnvironmentStatement(value: value.finish(), trailingText: text, keepsReference: dialect == nil && hasReference(text))
+        return EnvironmentStatement(
+            value: value.finish(), trailingText: text, keepsReference: dialect == nil && hasReference(text))
     }
 
     /// Parses a sops value, which has no quoting and no comments.
@@ -60,20 +66,25 @@ extension EnvironmentScanner {
         let isSpaced = !cursor.take(while: \.isSpaceOrTab).isEmpty
         let rest = takeLine().trimmingEnd { $0 == "\r" }
         guard rest.isEmpty || (rest.begins(with: "#") && (isSpaced || dialect != nil)) else {
-            value.refuse("has more text after the closing quotation mark" + dialectAdvice("; if the file is for a shell, give --dialect shell"))
-            return EnvironmentStatement(value: value.finish(), trailingText: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
+            value.refuse(
+                "has more text after the closing quotation mark"
+                    + dialectAdvice("; if the file is for a shell, give --dialect shell"))
+            return EnvironmentStatement(
+                value: value.finish(), trailingText: cursor.text[start..<rest.endIndex], hasBrokenQuotes: true)
         }
         if dialect == nil, mark == "`" { refuseAmbiguity("is in backticks") }
         if dialect == nil, mark == "\"", text.occurrences(of: "`") > 1 { refuseAmbiguity("has backticks") }
         decode(text, mark: mark)
-        return EnvironmentStatement(value: value.finish(), keepsReference: dialect == nil && mark != "'" && hasReference(text))
+        return EnvironmentStatement(
+            value: value.finish(), keepsReference: dialect == nil && mark != "'" && hasReference(text))
     }
 
     private func commentPosition(in line: TextSlice) -> Int? {
         switch dialect {
         case .node: line.position(of: "#")
         case .compose: line.position(of: " #")
-        default: line.indices.first { line[$0] == UInt8(ascii: "#") && Unicode.Scalar(cursor.text[$0 - 1]).isSpaceOrTab }
+        default:
+            line.indices.first { line[$0] == UInt8(ascii: "#") && Unicode.Scalar(cursor.text[$0 - 1]).isSpaceOrTab }
         }
     }
 
@@ -152,12 +163,16 @@ extension EnvironmentScanner {
         let next = text.peek ?? " "
         switch dialect {
         case nil where mark != "'" && next.isOne(of: "{("):
-            value.refuse("has ${ or $(, which is not filled in; write the value itself, in single quotes" + dialectAdvice(", or give --dialect"))
+            value.refuse(
+                "has ${ or $(, which is not filled in; write the value itself, in single quotes"
+                    + dialectAdvice(", or give --dialect"))
         case .pythonDotenv where next == "{": value.appendReference(from: &text)
         case .compose where mark != "'":
             if next == "{" || (next.isInIdentifier && !next.isASCIIDigit) { return value.appendReference(from: &text) }
             // Compose turns the escape into two more dollar signs, and then pairs the wrong ones.
-            if mark != nil, text.rest.begins(with: "\\$") { refuseAmbiguity("has a backslash between two dollar signs") }
+            if mark != nil, text.rest.begins(with: "\\$") {
+                refuseAmbiguity("has a backslash between two dollar signs")
+            }
             _ = text.take("$")
             value.append("$")
         default: value.append("$")
@@ -168,19 +183,28 @@ extension EnvironmentScanner {
     /// cannot parse is fine, since the file was evidently not written for one.
     private static func shellAmbiguity(_ text: TextSlice, isExported: Bool) -> String? {
         // A shell would strip the quotes from JSON, which nobody intends.
-        let isJSON = (text.begins(with: "{\"") && text.ends(with: "}")) || (text.begins(with: "[") && text.ends(with: "]"))
+        let isJSON =
+            (text.begins(with: "{\"") && text.ends(with: "}")) || (text.begins(with: "[") && text.ends(with: "]"))
         if isJSON, text.occurrences(of: "\"") > 1 { return nil }
         if text.occurrences(of: "\\") > 0 { return "has a backslash outside quotes" }
-        if "\"'`".unicodeScalars.contains(where: { text.occurrences(of: $0) > 1 }) { return "has quotes or backticks in the middle" }
-        if text.elementsEqual("~".utf8) || text.begins(with: "~/") || text.position(of: ":~/") != nil { return "has ~ for a home directory" }
+        if "\"'`".unicodeScalars.contains(where: { text.occurrences(of: $0) > 1 }) {
+            return "has quotes or backticks in the middle"
+        }
+        if text.elementsEqual("~".utf8) || text.begins(with: "~/") || text.position(of: ":~/") != nil {
+            return "has ~ for a home directory"
+        }
         if text.begins(with: "("), text.ends(with: ")") { return "is in parentheses" }
         if text.ends(with: ";") { return "ends with a semicolon" }
-        if isExported, text.characters.contains(where: \.isSpaceOrTab) { return "has a blank outside quotes, after 'export'" }
+        if isExported, text.characters.contains(where: \.isSpaceOrTab) {
+            return "has a blank outside quotes, after 'export'"
+        }
         var words = TextCursor(text)
         while let character = words.next() {
             guard character.isOne(of: " \t;") else { continue }
             let word = words.take(while: \.isInIdentifier)
-            if word.isIdentifier, words.peek == "=" || word.elementsEqual("export".utf8) { return "has a second assignment in its line" }
+            if word.isIdentifier, words.peek == "=" || word.elementsEqual("export".utf8) {
+                return "has a second assignment in its line"
+            }
         }
         return nil
     }
@@ -194,6 +218,7 @@ extension EnvironmentScanner {
     private func dialectAdvice(_ advice: String) -> String { leavesQuoteOpen ? "" : advice }
 
     private mutating func refuseSpace() {
-        value.refuse("begins or ends with white space that only some tools trim; delete that, or put the value in quotes")
+        value.refuse(
+            "begins or ends with white space that only some tools trim; delete that, or put the value in quotes")
     }
 }

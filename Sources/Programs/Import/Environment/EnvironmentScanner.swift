@@ -16,7 +16,9 @@ struct EnvironmentStatement {
     var keepsReference = false
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
-        EnvironmentStatement(value: .failure(InvalidValue("is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'")), trailingText: line)
+        EnvironmentStatement(
+            value: .failure(InvalidValue("is not NAME=VALUE, with a name of letters, digits, '_', '-' and '.'")),
+            trailingText: line)
     }
 }
 
@@ -34,10 +36,11 @@ struct EnvironmentScanner {
     /// The names that earlier lines assign, including those whose values were rejected.
     private var assignedNames: Set<String> = []
 
-    init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) { 
-    self.dialect = dialect
-    self.cursor = cursor
-    self.value = value }
+    init(dialect: EnvironmentDialect?, cursor: TextCursor, value: ValueBuilder) {
+        self.dialect = dialect
+        self.cursor = cursor
+        self.value = value
+    }
 
     /// The text from the cursor to the end of the line, without trailing whitespace.
     var line: TextSlice { cursor.rest.prefix { !isLineEnd(Unicode.Scalar($0)) }.trimmingEnd { $0.isOne(of: " \t\r") } }

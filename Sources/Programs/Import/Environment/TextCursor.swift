@@ -6,9 +6,10 @@ struct TextCursor {
     let text: TextSlice
     var position: Int
 
-    init(_ text: TextSlice) { 
-    self.text = text
-    position = text.startIndex }
+    init(_ text: TextSlice) {
+        self.text = text
+        position = text.startIndex
+    }
 
     var peek: Unicode.Scalar? { position < text.endIndex ? Unicode.Scalar(text[position]) : nil }
     var rest: TextSlice { text[position...] }

@@ -21,11 +21,16 @@ enum UnquotedLines {
     ///
     /// - Parameter isValue: False if `text` is a whole line that is not an assignment.
     static func terminator(after text: TextSlice, isValue: Bool) -> Terminator? {
-        if text.position(of: "-----BEGIN ") != nil, text.position(of: "-----END ") == nil { return .contains("-----END ") }
-        for mark in ["\"\"\"", "'''"] where text.begins(with: mark) && text.dropFirst(3).position(of: mark) == nil { return .contains(mark) }
+        if text.position(of: "-----BEGIN ") != nil, text.position(of: "-----END ") == nil {
+            return .contains("-----END ")
+        }
+        for mark in ["\"\"\"", "'''"] where text.begins(with: mark) && text.dropFirst(3).position(of: mark) == nil {
+            return .contains(mark)
+        }
         for (open, close) in [("{", "}"), ("[", "]"), ("(", ")")] where text.ends(with: open) { return .begins(close) }
         // A shell's `$(cat <<EOF`, or `NAME<<EOF` of GitHub Actions.
-        guard let start = text.position(of: "<<"), isValue ? text.begins(with: "$(") || text.begins(with: "\"$(") : text[..<start].isIdentifier
+        guard let start = text.position(of: "<<"),
+            isValue ? text.begins(with: "$(") || text.begins(with: "\"$(") : text[..<start].isIdentifier
         else { return nil }
         // Exclude here-strings, arithmetic shifts, and commands that end on this line.
         let rest = text[start...]
@@ -57,15 +62,21 @@ enum UnquotedLines {
     static func isEndOfBase64(_ line: TextSlice, after previous: TextSlice?) -> Bool {
         let digits = line.trimmingEnd { $0 == "=" }
         let padding = line.count - digits.count
-        guard padding > 0, let last = digits.characters.last, digits.characters.allSatisfy(isBase64) else { return false }
-        let isMixedCase = digits.characters.contains(where: \.isASCIIUppercase) && digits.characters.contains(where: \.isASCIILowercase)
+        guard padding > 0, let last = digits.characters.last, digits.characters.allSatisfy(isBase64) else {
+            return false
+        }
+        let isMixedCase =
+            digits.characters.contains(where: \.isASCIIUppercase)
+            && digits.characters.contains(where: \.isASCIILowercase)
         let above = previous.map(base64Count(atEndOf:)) ?? 0
         // Tools wrap at a multiple of four, and editors at any column.
         let isComplete = line.count % 4 == 0 || (above >= 40 && (above + line.count) % 4 == 0)
         // In valid Base64, the unused bits of the last digit are zero.
         let isWellFormed = isComplete && last.isOne(of: padding == 1 ? "AEIMQUYcgkosw048" : "AQgw")
         // Text like NO_KEY= is a variable, unless it is too short to tell.
-        if !isMixedCase, digits.occurrences(of: "_") > 0 { return above >= 12 && isWellFormed && (padding > 1 || line.count == 4) }
+        if !isMixedCase, digits.occurrences(of: "_") > 0 {
+            return above >= 12 && isWellFormed && (padding > 1 || line.count == 4)
+        }
         let isLong = digits.count >= 10 && isMixedCase
         if padding > 1 { return above >= 12 || isLong || (isWellFormed && (above >= 4 || digits.count >= 10)) }
         return above >= 12 ? isWellFormed || isLong : isWellFormed && isLong
@@ -73,9 +84,11 @@ enum UnquotedLines {
 
     /// Whether a line that is not an assignment is clearly not part of a value either.
     static func standsAlone(_ line: TextSlice) -> Bool {
-        let isBareName = line.isIdentifier && line.occurrences(of: "_") > 0 && !line.characters.contains(where: \.isASCIILowercase)
+        let isBareName =
+            line.isIdentifier && line.occurrences(of: "_") > 0 && !line.characters.contains(where: \.isASCIILowercase)
         let isSection = line.begins(with: "[") && line.ends(with: "]") && line.dropFirst().dropLast().isIdentifier
-        return isBareName || isSection || ["export ", "declare -", "set -", "set +", "unset ", "; ", "// "].contains { line.begins(with: $0) }
+        return isBareName || isSection
+            || ["export ", "declare -", "set -", "set +", "unset ", "; ", "// "].contains { line.begins(with: $0) }
     }
 
     /// Whether the text ends with an unmatched quotation mark.
@@ -97,5 +110,7 @@ enum UnquotedLines {
     }
 
     /// Accepts both the standard and the URL-safe alphabet.
-    private static func isBase64(_ character: Unicode.Scalar) -> Bool { character.isInIdentifier || character.isOne(of: "+/-") }
+    private static func isBase64(_ character: Unicode.Scalar) -> Bool {
+        character.isInIdentifier || character.isOne(of: "+/-")
+    }
 }

@@ -20,9 +20,10 @@ struct ValueBuilder {
     private var referenceBudget = 16 << 20
 
     /// - Parameter buffer: ``byteCountMax`` bytes that stay valid while the builder exists.
-    init(buffer: UnsafeMutableRawBufferPointer, allowsEncrypted: Bool) { 
-    self.buffer = buffer
-    self.allowsEncrypted = allowsEncrypted }
+    init(buffer: UnsafeMutableRawBufferPointer, allowsEncrypted: Bool) {
+        self.buffer = buffer
+        self.allowsEncrypted = allowsEncrypted
+    }
 
     /// - Parameter byte: One byte as a scalar, as ``TextCursor`` returns it.
     mutating func append(_ byte: Unicode.Scalar) {
@@ -50,13 +51,17 @@ struct ValueBuilder {
         }
         appendVariable(name)
         // Tools disagree on whether the default replaces an empty value.
-        if hasDefault, variables[name]?.count == 0 { refuse("has a default for an empty variable; write the value itself") }
+        if hasDefault, variables[name]?.count == 0 {
+            refuse("has a default for an empty variable; write the value itself")
+        }
     }
 
     mutating func appendVariable(_ name: String) {
         // The error omits the name, which may be the end of a password that contains a dollar sign.
         guard let value = variables[name] else {
-            return refuse("refers to a variable that has no value earlier in the file, and the environment is not read; write the value itself")
+            return refuse(
+                "refers to a variable that has no value earlier in the file, and the environment is not read; write the value itself"
+            )
         }
         if !allowsEncrypted, let encrypted = value.withUnsafeBytes(EncryptedText.encryptionError(forValue:)) {
             return refuse("refers to a variable that \(encrypted.reason)")
@@ -68,13 +73,17 @@ struct ValueBuilder {
 
     /// Returns the current value and resets the builder for the next one.
     mutating func finish() -> Result<SecretBytes, InvalidValue> {
-        defer { 
-        count = 0
-        firstError = nil }
+        defer {
+            count = 0
+            firstError = nil
+        }
         if let firstError { return .failure(firstError) }
         let bytes = UnsafeRawBufferPointer(rebasing: buffer[..<count])
-        let isInvalidUTF8 = transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
-        guard !isInvalidUTF8, !bytes.contains(0) else { return .failure(InvalidValue("has escapes for bytes that are not text")) }
+        let isInvalidUTF8 = transcode(
+            bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
+        guard !isInvalidUTF8, !bytes.contains(0) else {
+            return .failure(InvalidValue("has escapes for bytes that are not text"))
+        }
         return .success(SecretBytes(copying: bytes))
     }
 }

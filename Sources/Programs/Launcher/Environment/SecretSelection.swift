@@ -13,9 +13,13 @@ struct SecretSelection: Sendable {
     private(set) var paths: [String] = []
 
     /// A later file overrides an earlier one, and `env` overrides the files.
-    init(env: [String] = [], files: [(path: String, text: String)] = [], secrets: [String] = [], prefixes: [String] = []) throws(CommandFailure) {
+    init(
+        env: [String] = [], files: [(path: String, text: String)] = [], secrets: [String] = [], prefixes: [String] = []
+    ) throws(CommandFailure) {
         for (path, text) in files { try add(try VariableAssignment.read(file: text, path: path), origin: "'\(path)'") }
-        try add(try env.map { text throws(CommandFailure) in try VariableAssignment.read(text, origin: "--env") }, origin: "--env")
+        try add(
+            try env.map { text throws(CommandFailure) in try VariableAssignment.read(text, origin: "--env") },
+            origin: "--env")
         for text in secrets {
             let reference = try RawSetting(text: text, origin: "--secret").parse(Self.object)
             if !objects.contains(reference) { objects.append(reference) }
@@ -30,7 +34,9 @@ struct SecretSelection: Sendable {
             }
         }
         guard !references.isEmpty || !prefixes.isEmpty else {
-            throw CommandFailure(description: "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
+            throw CommandFailure(
+                description:
+                    "no secret is named; give --env, --secret, --prefix, or an --env-file with a reference in it")
         }
     }
 
@@ -46,13 +52,17 @@ struct SecretSelection: Sendable {
 
     private static func object(_ text: String) throws(InvalidValue) -> ValueReference {
         let reference = try ValueReference.parse(text)
-        guard reference.member == nil else { throw InvalidValue("names one member; give that to --env, as VAR=NAME#member") }
+        guard reference.member == nil else {
+            throw InvalidValue("names one member; give that to --env, as VAR=NAME#member")
+        }
         return reference
     }
 
     private static func folder(_ text: String) throws(InvalidValue) -> String {
         // Without the slash, `prod` would also match the secrets in `production/`.
-        guard text.isVisibleASCII, text.hasSuffix("/") else { throw InvalidValue("is not a folder; end it with '/', like prod/app/") }
+        guard text.isVisibleASCII, text.hasSuffix("/") else {
+            throw InvalidValue("is not a folder; end it with '/', like prod/app/")
+        }
         return text
     }
 }

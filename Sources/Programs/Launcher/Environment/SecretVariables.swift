@@ -28,15 +28,19 @@ struct SecretVariables: Sendable {
     /// Sets a variable whose name was chosen by the secret's writer, unless the variable is already set or is
     /// protected.
     mutating func offer(_ value: SecretBytes, as name: String, from origin: String) throws(ClientFailure) {
-        guard let variable = VariableName.derived(from: name) else { throw ClientFailure("\(origin) gives no name for a variable; rename it") }
+        guard let variable = VariableName.derived(from: name) else {
+            throw ClientFailure("\(origin) gives no name for a variable; rename it")
+        }
         guard !named.contains(variable) else { return }
         if let other = origins.updateValue(origin, forKey: variable) {
-            throw ClientFailure("\(other) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=...")
+            throw ClientFailure(
+                "\(other) and \(origin) both map to \(variable); rename one, or choose one with --env \(variable)=...")
         }
         if VariableName.isProtected(variable) {
             warnings.append("\(origin) is left out: \(variable) can steer a program; to set it, name it with --env")
         } else if inherited.contains(variable) {
-            warnings.append("\(origin) is left out: \(variable) is already set; to replace it, unset it or name it with --env")
+            warnings.append(
+                "\(origin) is left out: \(variable) is already set; to replace it, unset it or name it with --env")
         } else {
             values[variable] = try Self.checked(value, for: variable, from: origin)
         }
@@ -46,17 +50,23 @@ struct SecretVariables: Sendable {
     func names(differingIn other: SecretVariables) -> [String] {
         Set(values.keys).union(other.values.keys).sorted().filter { name in
             guard let old = values[name], let new = other.values[name] else { return true }
-            return old !== new && FetchedSecretValue(isText: true, bytes: old) != FetchedSecretValue(isText: true, bytes: new)
+            return old !== new
+                && FetchedSecretValue(isText: true, bytes: old) != FetchedSecretValue(isText: true, bytes: new)
         }
     }
 
-    private static func checked(_ value: SecretBytes, for variable: String, from origin: String) throws(ClientFailure) -> SecretBytes {
+    private static func checked(_ value: SecretBytes, for variable: String, from origin: String) throws(ClientFailure)
+        -> SecretBytes
+    {
         let problem: String? = value.withUnsafeBytes { bytes in
             if bytes.contains(0) { return "contains a NUL byte" }
-            let isInvalidUTF8 = transcode(bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
+            let isInvalidUTF8 = transcode(
+                bytes.makeIterator(), from: UTF8.self, to: UTF8.self, stoppingOnError: true, into: { _ in })
             return isInvalidUTF8 ? "is not valid UTF-8" : nil
         }
         guard let problem else { return value }
-        throw ClientFailure("cannot set \(variable): \(origin) \(problem); store it as Base64, or put it into a file with 'conclave agent'")
+        throw ClientFailure(
+            "cannot set \(variable): \(origin) \(problem); store it as Base64, or put it into a file with 'conclave agent'"
+        )
     }
 }

@@ -23,9 +23,13 @@ struct VariableAssignment: Equatable {
             let line = line.trimmed
             let origin = "line \(index + 1) of '\(path)'"
             if line.isEmpty || line.hasPrefix("#") { continue }
-            let (variable, rest) = try split(line.hasPrefix("export ") ? String(line.dropFirst("export ".count)) : line, origin: origin)
+            let (variable, rest) = try split(
+                line.hasPrefix("export ") ? String(line.dropFirst("export ".count)) : line, origin: origin)
             guard let reference = unquoted(rest.trimmed) else {
-                throw CommandFailure(description: "\(origin) has an unclosed quote, or more than one word; put a reference with blanks into quotes")
+                throw CommandFailure(
+                    description:
+                        "\(origin) has an unclosed quote, or more than one word; put a reference with blanks into quotes"
+                )
             }
             var assignment = try VariableAssignment(variable, reference, origin: origin)
             assignment.line = origin
@@ -34,13 +38,16 @@ struct VariableAssignment: Equatable {
         return assignments
     }
 
-    private static func split(_ text: String, origin: String) throws(CommandFailure) -> (variable: String, rest: String) {
+    private static func split(_ text: String, origin: String) throws(CommandFailure) -> (variable: String, rest: String)
+    {
         guard let sign = text.firstIndex(of: "=") else {
             throw CommandFailure(description: "\(origin) has no '='; write it like DB_PASSWORD=prod/db#password")
         }
         let variable = text[..<sign].trimmed
         guard VariableName.isValid(variable) else {
-            throw CommandFailure(description: "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
+            throw CommandFailure(
+                description:
+                    "\(origin) does not begin with a variable's name; use letters, digits and '_', and no digit first")
         }
         return (variable, String(text[text.index(after: sign)...]))
     }

@@ -26,24 +26,32 @@ struct VariableFetcher: Sendable {
 
     private mutating func variables(isFirst: Bool) async throws(ClientFailure) -> SecretVariables {
         var prefixed: [(name: String, reference: ValueReference)] = []
-        for folder in selection.folders { prefixed += try await names(in: folder).map { (String($0.dropFirst(folder.count)), ValueReference(id: $0)) } }
+        for folder in selection.folders {
+            prefixed += try await names(in: folder).map { (String($0.dropFirst(folder.count)), ValueReference(id: $0)) }
+        }
         var readings = FetchedVersions()
         for path in selection.paths {
             // The name of a top-level parameter is returned without a leading slash.
-            prefixed += try await parameters(below: path, into: &readings).map { (String($0.source.id.trimmingPrefix(path)), $0) }
+            prefixed += try await parameters(below: path, into: &readings).map {
+                (String($0.source.id.trimmingPrefix(path)), $0)
+            }
         }
         // Read one at a time and stop at the first failure: if a file contains values instead of references, the others
         // must not be sent.
         for reference in selection.references + prefixed.map(\.reference) {
             readings = try await client.read([reference], adding: readings)
-            do throws(ClientFailure) { _ = try readings.version(of: reference) } catch { throw isFirst ? await explain(error, reference) : error }
+            do throws(ClientFailure) { _ = try readings.version(of: reference) } catch {
+                throw isFirst ? await explain(error, reference) : error
+            }
         }
 
         var variables = SecretVariables(inherited: program.inheritedNames)
         for assignment in selection.named {
             let reference = assignment.reference
             do throws(ClientFailure) {
-                try variables.set(assignment.variable, to: try readings.value(of: reference), from: Self.origin(reference, reference.member))
+                try variables.set(
+                    assignment.variable, to: try readings.value(of: reference),
+                    from: Self.origin(reference, reference.member))
             } catch { throw assignment.line.map(error.withContext) ?? error }
         }
         for reference in selection.objects {
@@ -51,7 +59,9 @@ struct VariableFetcher: Sendable {
                 try variables.offer(value, as: name, from: Self.origin(reference, name))
             }
         }
-        for (name, reference) in prefixed { try variables.offer(try readings.value(of: reference), as: name, from: Self.origin(reference)) }
+        for (name, reference) in prefixed {
+            try variables.offer(try readings.value(of: reference), as: name, from: Self.origin(reference))
+        }
         try program.checkSize(of: variables)
         return variables
     }
@@ -66,7 +76,9 @@ struct VariableFetcher: Sendable {
         return names
     }
 
-    private mutating func parameters(below path: String, into readings: inout FetchedVersions) async throws(ClientFailure) -> [ValueReference] {
+    private mutating func parameters(below path: String, into readings: inout FetchedVersions)
+        async throws(ClientFailure) -> [ValueReference]
+    {
         let references: [ValueReference]
         do throws(ClientFailure) { references = try await client.readParameters(below: path, into: &readings) } catch {
             throw error.withContext("cannot read the parameters below '\(path)'")
@@ -79,14 +91,18 @@ struct VariableFetcher: Sendable {
     private mutating func explain(_ failure: ClientFailure, _ reference: ValueReference) async -> ClientFailure {
         // A mistyped name outside the scope of a policy is reported as denied, not as missing.
         let isUnknown = ["ResourceNotFoundException", "AccessDeniedException"].contains(failure.code)
-        let suggestion = isUnknown && reference.source.kind == .secret ? await client.suggestion(for: reference.source.id) : nil
+        let suggestion =
+            isUnknown && reference.source.kind == .secret ? await client.suggestion(for: reference.source.id) : nil
         var text = failure.description
         if let assignment = selection.named.first(where: { $0.reference == reference }), let line = assignment.line {
             // Text that begins with `ssm:` is clearly a reference and not a value, so it is safe to quote.
             if reference.source.kind == .parameter { return failure.withContext(line) }
             // Omit the cluster's message, which may quote the text.
-            text = "cannot read the secret for \(assignment.variable) in \(line): the cluster refuses: \(failure.code ?? "no reason given")"
-            if isUnknown || failure.code == "ValidationException" { text += "; each value in the file must name a secret that you may read" }
+            text =
+                "cannot read the secret for \(assignment.variable) in \(line): the cluster refuses: \(failure.code ?? "no reason given")"
+            if isUnknown || failure.code == "ValidationException" {
+                text += "; each value in the file must name a secret that you may read"
+            }
         }
         return ClientFailure(text + (suggestion.map { (text.hasSuffix(".") ? " " : ". ") + $0 } ?? ""))
     }

@@ -1,6 +1,7 @@
 /// Rules for the names of a program's environment variables.
 enum VariableName {
-    /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*` matches any suffix.
+    /// Variables that make a loader, a shell or a runtime load other code, or that redirect traffic and trust. `*`
+    /// matches any suffix.
     ///
     /// docs/use/run.md has the same list.
     static let protected = """
@@ -18,7 +19,9 @@ enum VariableName {
         AWS_WEB_IDENTITY_TOKEN_FILE CONCLAVE_*
         """.split(whereSeparator: \.isWhitespace)
 
-    static func isProtected(_ name: String) -> Bool { protected.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 } }
+    static func isProtected(_ name: String) -> Bool {
+        protected.contains { $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0 }
+    }
 
     /// Whether this is a valid shell variable name.
     static func isValid(_ name: String) -> Bool {
@@ -30,7 +33,8 @@ enum VariableName {
     /// `_2FA`. Nil for an empty name.
     static func derived(from name: String) -> String? {
         guard let first = name.unicodeScalars.first else { return nil }
-        return (isDigit(first) ? "_" : "") + name.unicodeScalars.map { isNameCharacter($0) ? $0.properties.uppercaseMapping : "_" }.joined()
+        return (isDigit(first) ? "_" : "")
+            + name.unicodeScalars.map { isNameCharacter($0) ? $0.properties.uppercaseMapping : "_" }.joined()
     }
 
     private static func isDigit(_ scalar: Unicode.Scalar) -> Bool { ("0"..."9").contains(scalar) }

@@ -83,7 +83,9 @@ struct SupervisorState {
                 nextDeadline = earliestRestart
                 return
             }
-            logger.notice("secrets changed; restarting the program", metadata: ["variables": "\(changed.joined(separator: ", "))"])
+            logger.notice(
+                "secrets changed; restarting the program", metadata: ["variables": "\(changed.joined(separator: ", "))"]
+            )
             restart = Restart(deadline: .now + settings.grace)
         }
         guard stopOldProcesses(), let ending = restart?.termination else { return }
@@ -103,11 +105,14 @@ struct SupervisorState {
             if restart?.lastSignals.updateValue(signal, forKey: child) != signal {
                 guard kill(child, signal) == 0 else {
                     let reason = String(cString: strerror(errno))
-                    logger.error("cannot stop a process for the restart", metadata: ["pid": "\(child)", "reason": "\(reason)"])
+                    logger.error(
+                        "cannot stop a process for the restart", metadata: ["pid": "\(child)", "reason": "\(reason)"])
                     ignoredChildren.insert(child)
                     continue
                 }
-                if signal == SIGKILL { logger.warning("killed a process that did not stop in time", metadata: ["pid": "\(child)"]) }
+                if signal == SIGKILL {
+                    logger.warning("killed a process that did not stop in time", metadata: ["pid": "\(child)"])
+                }
             }
             areGone = false
         }

@@ -44,7 +44,9 @@ struct UserProgram: Sendable {
         guard let largest = sizes.max(by: { ($0.count, $0.name) < ($1.count, $1.name) }) else { return }
         let advice = "put large values into files with 'conclave agent'"
         guard largest.count <= Self.entryByteCountMax else {
-            throw ClientFailure("\(largest.name) is too large for the environment, where a variable has \(Self.entryByteCountMax) bytes; \(advice)")
+            throw ClientFailure(
+                "\(largest.name) is too large for the environment, where a variable has \(Self.entryByteCountMax) bytes; \(advice)"
+            )
         }
         let inherited = inheritedEntries(beside: variables).compactMap { $0.map { strlen($0) + 1 } }
         let counts = sizes.map(\.count) + words.map { $0.utf8.count + 1 } + inherited
@@ -57,7 +59,9 @@ struct UserProgram: Sendable {
     }
 
     /// Replaces this process with the program.
-    func replaceProcess(with variables: SecretVariables) -> Failure { Failure(name: words[0], code: withLists(variables, linux_become)) }
+    func replaceProcess(with variables: SecretVariables) -> Failure {
+        Failure(name: words[0], code: withLists(variables, linux_become))
+    }
 
     /// Starts the program as a child, which is killed when the calling thread exits.
     func start(with variables: SecretVariables) throws(Failure) -> pid_t {
@@ -71,12 +75,19 @@ struct UserProgram: Sendable {
         EnvironmentVariables.entries { inheritedNames.contains($0) && variables.values[$0] == nil }
     }
 
-    private func withLists(_ variables: SecretVariables, _ body: (_ arguments: CStringArray, _ environment: CStringArray) -> CInt) -> CInt {
+    private func withLists(
+        _ variables: SecretVariables, _ body: (_ arguments: CStringArray, _ environment: CStringArray) -> CInt
+    ) -> CInt {
         // Arguments need not be UTF-8, so their bytes are taken from `argv`.
-        let arguments = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc)).suffix(words.count)
+        let arguments = UnsafeBufferPointer(start: CommandLine.unsafeArgv, count: Int(CommandLine.argc)).suffix(
+            words.count)
         let entries = variables.values.sorted { $0.key < $1.key }.map { SecretBytes("\($0.key)=", $0.value, "\0") }
         // The bytes stay in place while `entries` lives, and the system only copies them.
-        let pointers = entries.map { $0.withUnsafeBytes { UnsafeMutablePointer(mutating: $0.baseAddress?.assumingMemoryBound(to: CChar.self)) } }
-        return withExtendedLifetime(entries) { body(Array(arguments) + [nil], inheritedEntries(beside: variables) + pointers + [nil]) }
+        let pointers = entries.map {
+            $0.withUnsafeBytes { UnsafeMutablePointer(mutating: $0.baseAddress?.assumingMemoryBound(to: CChar.self)) }
+        }
+        return withExtendedLifetime(entries) {
+            body(Array(arguments) + [nil], inheritedEntries(beside: variables) + pointers + [nil])
+        }
     }
 }

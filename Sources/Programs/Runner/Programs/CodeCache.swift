@@ -29,7 +29,9 @@ actor CodeCache {
     }
 
     /// Calls `body` with the directory of the function's code. Concurrent invocations share one unpacking task.
-    func withCode(of invocation: ClaimedInvocation, _ body: @Sendable (String) async throws -> FunctionOutcome) async throws -> FunctionOutcome {
+    func withCode(of invocation: ClaimedInvocation, _ body: @Sendable (String) async throws -> FunctionOutcome)
+        async throws -> FunctionOutcome
+    {
         let digest = invocation.codeDigest
         var entry = entries[digest] ?? newEntry(invocation)
         entry.useCount += 1
@@ -49,7 +51,9 @@ actor CodeCache {
     private func newEntry(_ invocation: ClaimedInvocation) -> Entry {
         folderCount += 1
         let folder = "\(directory)/\(folderCount)"
-        return Entry(folder: folder, unpacking: Task.detached { [unpacker] in try await unpacker.unpack(codeOf: invocation, into: folder) })
+        return Entry(
+            folder: folder,
+            unpacking: Task.detached { [unpacker] in try await unpacker.unpack(codeOf: invocation, into: folder) })
     }
 
     /// Awaits a shared task. Cancellation ends this wait but leaves the task running for other waiters.
@@ -77,6 +81,8 @@ actor CodeCache {
 
     /// Uses rm, which never follows links and has no depth limit. Runs even if the calling task is cancelled.
     private static func remove(_ folder: String) async {
-        _ = await Task { try await WatchedProcess(command: ["/bin/rm", "-rf", "--", folder]).run(ProcessTimer(.seconds(60))) }.result
+        _ = await Task {
+            try await WatchedProcess(command: ["/bin/rm", "-rf", "--", folder]).run(ProcessTimer(.seconds(60)))
+        }.result
     }
 }

@@ -19,7 +19,10 @@ struct CodeUnpacker: Sendable {
     /// Messages of unzip, with an explanation for the user. The script exits with ``firstUnzipErrorStatus`` plus the
     /// index of the match.
     private static let unzipErrors = [
-        ("backslashes as path separators", "has backslashes in its paths, as some tools of Windows write them; zip it again with slashes"),
+        (
+            "backslashes as path separators",
+            "has backslashes in its paths, as some tools of Windows write them; zip it again with slashes"
+        ),
         ("stripped absolute path", "has paths that begin with a slash; zip it again from inside its folder"),
         ("path component(s)", "has paths that lead out of it with '../'; zip it again from inside its folder"),
         ("unable to get password", "is encrypted; zip it again without a password"),
@@ -60,17 +63,24 @@ struct CodeUnpacker: Sendable {
         let run = try await sandbox.run(job, ProcessTimer(.seconds(60)))
         switch (run.exitStatus, run.lines.last.flatMap { UInt32($0) }) {
         case (.exited(0), let size?): return Int(size) << 10
-        case (.exited(10), _): throw FunctionFailure.unavailable("The runner cannot unpack code: install unzip on its machine.")
-        case (.exited(11), _): throw Self.invalid("is damaged or no zip, or has a path that leads through a link or a file")
+        case (.exited(10), _):
+            throw FunctionFailure.unavailable("The runner cannot unpack code: install unzip on its machine.")
+        case (.exited(11), _):
+            throw Self.invalid("is damaged or no zip, or has a path that leads through a link or a file")
         case (.exited(let status), _) where Self.unzipErrors.indices.contains(Int(status) - Self.firstUnzipErrorStatus):
             throw Self.invalid(Self.unzipErrors[Int(status) - Self.firstUnzipErrorStatus].1)
-        case (.exited(12), _): throw Self.invalid("unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
-        case (.exited, _): throw FunctionFailure.unavailable("The runner cannot store the function's code: \(run.lines.last ?? "no reason is given")")
+        case (.exited(12), _):
+            throw Self.invalid("unpacks to more than \(Self.unpackedBytesMax >> 20) MiB or \(Self.filesMax) files")
+        case (.exited, _):
+            throw FunctionFailure.unavailable(
+                "The runner cannot store the function's code: \(run.lines.last ?? "no reason is given")")
         default: throw Self.invalid("takes too much time or memory to unpack")
         }
     }
 
-    private static func invalid(_ reason: String) -> FunctionFailure { FunctionFailure("Function.InvalidCode", "The function's code \(reason).") }
+    private static func invalid(_ reason: String) -> FunctionFailure {
+        FunctionFailure("Function.InvalidCode", "The function's code \(reason).")
+    }
 
     private func fetch(_ invocation: ClaimedInvocation) async throws -> OwnedDescriptor {
         var parts: [SecretBytes] = []
@@ -88,12 +98,16 @@ struct CodeUnpacker: Sendable {
             else { throw FunctionFailure.unavailable("The runner cannot fetch the function's code: \(answer.refusal)") }
             partCount = count
             byteCount += part.count
-            guard byteCount <= Self.zipBytesMax else { throw Self.invalid("is larger than \(Self.zipBytesMax >> 20) MiB") }
+            guard byteCount <= Self.zipBytesMax else {
+                throw Self.invalid("is larger than \(Self.zipBytesMax >> 20) MiB")
+            }
             hasher.update(part.bytes)
             parts.append(part)
         }
         // Verify the digest, since all functions with the same digest share a cache directory.
-        guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else { throw Self.invalid("does not match its digest") }
+        guard Data(hasher.finalize().bytes).base64EncodedString() == invocation.codeDigest else {
+            throw Self.invalid("does not match its digest")
+        }
         return try .inMemory(parts)
     }
 }

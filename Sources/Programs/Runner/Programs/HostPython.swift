@@ -15,14 +15,22 @@ struct HostPython: Sendable {
 
     /// Runs the interpreter to get its paths, since `name` may be a version manager's shim.
     static func find(_ name: String) async -> Result<HostPython, FunctionFailure> {
-        let environment = ["PATH", "HOME"].compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" } }
-        let process = WatchedProcess(command: ["/usr/bin/env", "--", name, "-I", "-c", probeScript], environment: environment)
-        guard let run = try? await process.run(ProcessTimer(.seconds(30))), run.exitStatus == .exited(0), run.lines.count >= 4 else {
-            return .failure(.unavailable("The runner cannot run '\(name)' as Python; name an interpreter with --python."))
+        let environment = ["PATH", "HOME"].compactMap { name in EnvironmentVariables.text(name).map { "\(name)=\($0)" }
+        }
+        let process = WatchedProcess(
+            command: ["/usr/bin/env", "--", name, "-I", "-c", probeScript], environment: environment)
+        guard let run = try? await process.run(ProcessTimer(.seconds(30))), run.exitStatus == .exited(0),
+            run.lines.count >= 4
+        else {
+            return .failure(
+                .unavailable("The runner cannot run '\(name)' as Python; name an interpreter with --python."))
         }
         let lines = Array(run.lines.suffix(4))
         guard lines[0] == "True" else {
-            return .failure(.unavailable("The runner's Python '\(name)' has no awslambdaric; install it and boto3, or name another with --python."))
+            return .failure(
+                .unavailable(
+                    "The runner's Python '\(name)' has no awslambdaric; install it and boto3, or name another with --python."
+                ))
         }
         // Expose only Python's parts of each prefix: a virtual environment may be a project directory, and a prefix may
         // be a user's ~/.local.

@@ -39,11 +39,16 @@ struct ProgramFunction: Sendable {
         }
     }
 
-    private static func outcome(_ state: RuntimeAPI.State, _ ending: WatchedProcess.ExitStatus, _ invocation: ClaimedInvocation) -> FunctionOutcome {
+    private static func outcome(
+        _ state: RuntimeAPI.State, _ ending: WatchedProcess.ExitStatus, _ invocation: ClaimedInvocation
+    ) -> FunctionOutcome {
         switch (state, ending) {
         case (.answered(let outcome), _): outcome
         case (.starting, .timedOut):
-            FunctionOutcome(FunctionFailure("Sandbox.Timedout", "The program did not ask for its event within \(startupTimeoutSeconds) seconds."))
+            FunctionOutcome(
+                FunctionFailure(
+                    "Sandbox.Timedout", "The program did not ask for its event within \(startupTimeoutSeconds) seconds."
+                ))
         // The exit statuses of env(1) for a program that cannot be run or found.
         case (.starting, .exited(126)), (.starting, .exited(127)):
             FunctionOutcome(
@@ -51,13 +56,15 @@ struct ProgramFunction: Sendable {
                     "Runtime.InvalidEntrypoint",
                     invocation.runtime.hasPrefix("provided")
                         ? "The zip has no executable 'bootstrap' at its top, or the runner's machine lacks a program or library that it needs."
-                        : "The runner's Python does not start in the sandbox; its files must be readable by everybody."))
+                        : "The runner's Python does not start in the sandbox; its files must be readable by everybody.")
+            )
         default: FunctionOutcome(ending.failure(of: invocation))
         }
     }
 
     private func job(_ invocation: ClaimedInvocation, _ folder: String) throws -> Sandbox.Job {
-        var job = Sandbox.Job(command: [Self.taskRoot + "/bootstrap"], memoryMiB: invocation.memoryMiB, directory: Self.taskRoot)
+        var job = Sandbox.Job(
+            command: [Self.taskRoot + "/bootstrap"], memoryMiB: invocation.memoryMiB, directory: Self.taskRoot)
         job.view.mount(folder, at: Self.taskRoot)
         var libraries = Self.systemLibraries + [Self.taskRoot, Self.taskRoot + "/lib"]
         if invocation.runtime.hasPrefix("python3") {
@@ -66,7 +73,8 @@ struct ProgramFunction: Sendable {
             job.view.mountIfPresent(python.paths)
             libraries.insert(python.libraryDirectory, at: 0)
         } else if !invocation.runtime.hasPrefix("provided") {
-            throw FunctionFailure.configuration("The runner has no runtime '\(invocation.runtime)'; it has python3.* and provided*.")
+            throw FunctionFailure.configuration(
+                "The runner has no runtime '\(invocation.runtime)'; it has python3.* and provided*.")
         }
         let authorities = cluster.settings.authoritiesFile ?? Sandbox.systemTrustFile
         if let authorities { try job.view.addFile(copyOf: authorities, at: Self.caBundlePath) }
@@ -75,7 +83,9 @@ struct ProgramFunction: Sendable {
             "SECRETS_MANAGER_ENDPOINT": url, "AWS_ENDPOINT_URL": url, "AWS_CA_BUNDLE": Self.caBundlePath,
             "LD_LIBRARY_PATH": libraries.joined(separator: ":"),
         ]
-        for variables in [defaults, invocation.variables, reservedVariables(invocation)] { job.environment.merge(variables) { $1 } }
+        for variables in [defaults, invocation.variables, reservedVariables(invocation)] {
+            job.environment.merge(variables) { $1 }
+        }
         return job
     }
 
@@ -89,7 +99,8 @@ struct ProgramFunction: Sendable {
             "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": "\(invocation.memoryMiB)",
             "AWS_LAMBDA_LOG_GROUP_NAME": "/aws/lambda/\(invocation.name)", "AWS_LAMBDA_LOG_STREAM_NAME": invocation.id,
             "AWS_REGION": region, "AWS_DEFAULT_REGION": region,
-            "AWS_ACCESS_KEY_ID": key.accessKeyID, "AWS_SECRET_ACCESS_KEY": key.secret.revealed, "AWS_SESSION_TOKEN": key.sessionToken ?? "",
+            "AWS_ACCESS_KEY_ID": key.accessKeyID, "AWS_SECRET_ACCESS_KEY": key.secret.revealed,
+            "AWS_SESSION_TOKEN": key.sessionToken ?? "",
         ]
     }
 }

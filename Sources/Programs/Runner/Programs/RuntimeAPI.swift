@@ -35,9 +35,10 @@ final class RuntimeAPI: Sendable {
 
     /// - Parameter timer: The program's timer. It restarts when the event is delivered, and expires when the program
     ///   responds.
-    init(_ invocation: ClaimedInvocation, timer: ProcessTimer) { 
-    self.invocation = invocation
-    self.timer = timer }
+    init(_ invocation: ClaimedInvocation, timer: ProcessTimer) {
+        self.invocation = invocation
+        self.timer = timer
+    }
 
     var state: State { current.withLock { $0 } }
 
@@ -68,8 +69,10 @@ final class RuntimeAPI: Sendable {
                 state = .answered(FunctionOutcome(answer: body, isError: route != response || !lateError.isEmpty))
                 timer.expire()
                 return body.count > FunctionOutcome.payloadBytesMax
-                    ? .refusal(.payloadTooLarge, "RequestEntityTooLarge") : Reply(status: .accepted, body: #"{"status":"OK"}"#)
-            case (.POST, response, _), (.POST, error, _), (.POST, "init/error", _): return .refusal(.forbidden, "InvalidStateTransition")
+                    ? .refusal(.payloadTooLarge, "RequestEntityTooLarge")
+                    : Reply(status: .accepted, body: #"{"status":"OK"}"#)
+            case (.POST, response, _), (.POST, error, _), (.POST, "init/error", _):
+                return .refusal(.forbidden, "InvalidStateTransition")
             case (.POST, _, _) where route.hasPrefix("invocation/"): return .refusal(.badRequest, "InvalidRequestID")
             default: return .refusal(.notFound, "NotFound")
             }

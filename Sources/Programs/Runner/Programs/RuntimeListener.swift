@@ -66,7 +66,8 @@ struct RuntimeListener: Sendable {
                 guard api.isAuthorized(head) else { return send(.refusal(.forbidden, "Forbidden"), context) }
                 self.head = head
                 if head.headers.contains(name: "expect") {
-                    context.writeAndFlush(wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: .continue))), promise: nil)
+                    context.writeAndFlush(
+                        wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: .continue))), promise: nil)
                 }
             case .body(let part):
                 guard head != nil else { return }
@@ -79,15 +80,23 @@ struct RuntimeListener: Sendable {
         func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
         private func answer(_ context: ChannelHandlerContext, trailers: HTTPHeaders?) {
-            if let head = head.take(), let reply = api.reply(to: head, body: body, trailers: trailers) { send(reply, context) }
+            if let head = head.take(), let reply = api.reply(to: head, body: body, trailers: trailers) {
+                send(reply, context)
+            }
         }
 
         private func send(_ reply: RuntimeAPI.Reply, _ context: ChannelHandlerContext) {
-            var headers: HTTPHeaders = ["Content-Type": "application/json", "Content-Length": "\(reply.body.utf8.count)", "Connection": "close"]
+            var headers: HTTPHeaders = [
+                "Content-Type": "application/json", "Content-Length": "\(reply.body.utf8.count)", "Connection": "close",
+            ]
             headers.add(contentsOf: reply.headers)
-            context.write(wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: reply.status, headers: headers))), promise: nil)
+            context.write(
+                wrapOutboundOut(.head(HTTPResponseHead(version: .http1_1, status: reply.status, headers: headers))),
+                promise: nil)
             context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: reply.body)))), promise: nil)
-            context.writeAndFlush(wrapOutboundOut(.end(nil))).assumeIsolated().whenComplete { _ in context.close(promise: nil) }
+            context.writeAndFlush(wrapOutboundOut(.end(nil))).assumeIsolated().whenComplete { _ in
+                context.close(promise: nil)
+            }
         }
     }
 }

@@ -42,9 +42,13 @@ struct DatabaseHelper: Sendable {
 
     private static func find() throws -> String {
         let folder = "/" + (try ChildProcess.executablePath()).split(separator: "/").dropLast().joined(separator: "/")
-        guard let path = ["\(folder)/\(name)", "\(folder)/../libexec/conclave/\(name)"].first(where: { (path: String) in access(path, X_OK) == 0 })
+        guard
+            let path = ["\(folder)/\(name)", "\(folder)/../libexec/conclave/\(name)"].first(where: { (path: String) in
+                access(path, X_OK) == 0
+            })
         else {
-            throw FunctionFailure.unavailable("The runner finds no \(name), neither beside its executable nor in ../libexec/conclave.")
+            throw FunctionFailure.unavailable(
+                "The runner finds no \(name), neither beside its executable nor in ../libexec/conclave.")
         }
         return path
     }

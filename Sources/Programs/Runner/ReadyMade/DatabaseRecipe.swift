@@ -17,11 +17,15 @@ struct DatabaseRecipe: RotationRecipe {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
         var value = try await secret.current()
         // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
-        for name in ["host", "username", "password"] + (users == .alternating ? ["masterarn"] : []) where value.secret(name) == nil {
+        for name in ["host", "username", "password"] + (users == .alternating ? ["masterarn"] : [])
+        where value.secret(name) == nil {
             throw Self.missingField(name)
         }
         if users == .alternating { value.set("username", .string(try otherUser(than: value, secret.invocation))) }
-        value.set("password", .secret(Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
+        value.set(
+            "password",
+            .secret(
+                Self.isRedshift(value) ? try await Self.redshiftPassword(for: secret) : try await secret.newPassword()))
         return value.text
     }
 
@@ -36,14 +40,18 @@ struct DatabaseRecipe: RotationRecipe {
         }
         guard (8...64).contains(password.count), hasEachClass else {
             throw FunctionFailure.configuration(
-                "Redshift needs 8 to 64 characters with upper case, lower case and a digit: change PASSWORD_LENGTH or the EXCLUDE_ variables.")
+                "Redshift needs 8 to 64 characters with upper case, lower case and a digit: change PASSWORD_LENGTH or the EXCLUDE_ variables."
+            )
         }
         return password
     }
 
-    private static func missingField(_ name: String) -> FunctionFailure { .configuration("The secret's JSON has no string '\(name)'.") }
+    private static func missingField(_ name: String) -> FunctionFailure {
+        .configuration("The secret's JSON has no string '\(name)'.")
+    }
 
-    private func otherUser(than value: SecretObject, _ invocation: ClaimedInvocation) throws(FunctionFailure) -> String {
+    private func otherUser(than value: SecretObject, _ invocation: ClaimedInvocation) throws(FunctionFailure) -> String
+    {
         guard let user = value.string("username") else { throw Self.missingField("username") }
         if user.hasSuffix(Self.cloneSuffix) { return String(user.dropLast(Self.cloneSuffix.count)) }
         let clone = user + Self.cloneSuffix
@@ -54,8 +62,12 @@ struct DatabaseRecipe: RotationRecipe {
             let limit = Self.isRedshift(value) ? 127 : 63
             guard clone.utf8.count <= limit else { throw .configuration("\(tooLong) \(limit) bytes.") }
         case .mysql:
-            let limit = try invocation.number("USERNAME_CHARACTER_LIMIT", in: 1...128) ?? (value.string("engine") == "mariadb" ? 80 : 32)
-            guard clone.unicodeScalars.count <= limit else { throw .configuration("\(tooLong) \(limit) characters (USERNAME_CHARACTER_LIMIT).") }
+            let limit =
+                try invocation.number("USERNAME_CHARACTER_LIMIT", in: 1...128)
+                ?? (value.string("engine") == "mariadb" ? 80 : 32)
+            guard clone.unicodeScalars.count <= limit else {
+                throw .configuration("\(tooLong) \(limit) characters (USERNAME_CHARACTER_LIMIT).")
+            }
         }
         return clone
     }
@@ -77,10 +89,14 @@ struct DatabaseRecipe: RotationRecipe {
         request.set("action", .string(action))
         request.set("current", current.json)
         request.set("pending", pending.json)
-        if let previous = try await secret.previous().flatMap(SecretObject.init) { request.set("previous", previous.json) }
+        if let previous = try await secret.previous().flatMap(SecretObject.init) {
+            request.set("previous", previous.json)
+        }
         if users == .alternating {
             guard let arn = current.string("masterarn") else { throw Self.missingField("masterarn") }
-            request.set("administrator", try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
+            request.set(
+                "administrator",
+                try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
         }
         return try await helper.send(request.text, for: secret.invocation)
     }

@@ -7,7 +7,9 @@ struct GeneratedRecipe: RotationRecipe {
         guard let key = secret.invocation.variables["JSON_KEY"] else { return try await secret.newPassword() }
         var value = try await secret.current()
         // Otherwise a typo in JSON_KEY would leave the real password unchanged while every rotation succeeds.
-        guard value.json[key] != nil else { throw FunctionFailure.configuration("The secret has no member '\(key)', which JSON_KEY names.") }
+        guard value.json[key] != nil else {
+            throw FunctionFailure.configuration("The secret has no member '\(key)', which JSON_KEY names.")
+        }
         value.set(key, .secret(try await secret.newPassword()))
         return value.text
     }

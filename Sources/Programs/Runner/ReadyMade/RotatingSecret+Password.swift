@@ -5,7 +5,8 @@ internal import JSON
 extension RotatingSecret {
     /// Maps the environment variables of AWS's rotation templates to GetRandomPassword parameters.
     private static let passwordFlags: [(variable: String, member: StaticString)] = [
-        ("EXCLUDE_NUMBERS", "ExcludeNumbers"), ("EXCLUDE_PUNCTUATION", "ExcludePunctuation"), ("EXCLUDE_UPPERCASE", "ExcludeUppercase"),
+        ("EXCLUDE_NUMBERS", "ExcludeNumbers"), ("EXCLUDE_PUNCTUATION", "ExcludePunctuation"),
+        ("EXCLUDE_UPPERCASE", "ExcludeUppercase"),
         ("EXCLUDE_LOWERCASE", "ExcludeLowercase"), ("REQUIRE_EACH_INCLUDED_TYPE", "RequireEachIncludedType"),
     ]
     /// Characters that would terminate a password inside a URL or a quoted string.
@@ -18,11 +19,15 @@ extension RotatingSecret {
         let length = try invocation.number("PASSWORD_LENGTH", in: 1...4_096)
         let flags = try Self.passwordFlags.map { ($0.member, try invocation.flag($0.variable)) }
         let answer = try await secrets.call("GetRandomPassword") { json in
-            json.member("ExcludeCharacters", (invocation.variables["EXCLUDE_CHARACTERS"] ?? Self.defaultExcludedCharacters) + forbidden)
+            json.member(
+                "ExcludeCharacters",
+                (invocation.variables["EXCLUDE_CHARACTERS"] ?? Self.defaultExcludedCharacters) + forbidden)
             if let length { json.member("PasswordLength", Int64(length)) }
             for case (let member, let flag?) in flags { json.member(member, flag) }
         }
-        guard case .secret(let password)? = answer.members?["RandomPassword"] else { throw ClientFailure("the cluster's answer holds no password") }
+        guard case .secret(let password)? = answer.members?["RandomPassword"] else {
+            throw ClientFailure("the cluster's answer holds no password")
+        }
         return password
     }
 }

@@ -33,9 +33,14 @@ struct RotatingSecret: Sendable {
     private var currentOverride: SecretObject?
 
     init(_ invocation: ClaimedInvocation, cluster: RunnerClient) throws(FunctionFailure) {
-        guard let event = SecretObject(SecretBytes(utf8: invocation.payload)), let step = event.string("Step").flatMap(Step.init),
+        guard let event = SecretObject(SecretBytes(utf8: invocation.payload)),
+            let step = event.string("Step").flatMap(Step.init),
             let id = event.string("SecretId"), let version = event.string("ClientRequestToken")
-        else { throw FunctionFailure("Function.InvalidEvent", "The event is no step of a rotation: it needs Step, SecretId and ClientRequestToken.") }
+        else {
+            throw FunctionFailure(
+                "Function.InvalidEvent",
+                "The event is no step of a rotation: it needs Step, SecretId and ClientRequestToken.")
+        }
         self.invocation = invocation
         self.step = step
         self.id = id
@@ -45,10 +50,16 @@ struct RotatingSecret: Sendable {
     }
 
     func current() async throws -> SecretObject {
-        if let currentOverride { currentOverride } else { try await secrets.currentObject(of: id, called: "The secret") }
+        if let currentOverride {
+            currentOverride
+        } else {
+            try await secrets.currentObject(of: id, called: "The secret")
+        }
     }
 
-    func pending() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPENDING", version: version) }
+    func pending() async throws -> SecretBytes? {
+        try await secrets.value(of: id, stage: "AWSPENDING", version: version)
+    }
     func previous() async throws -> SecretBytes? { try await secrets.value(of: id, stage: "AWSPREVIOUS") }
 
     /// Returns the values of the `count` newest versions and of all labelled versions.
@@ -63,7 +74,9 @@ struct RotatingSecret: Sendable {
             }.members
             if case .array(let listed)? = page?["Versions"] {
                 for entry in listed {
-                    guard let id = entry["VersionId"]?.text, case .number(let date)? = entry["CreatedDate"] else { continue }
+                    guard let id = entry["VersionId"]?.text, case .number(let date)? = entry["CreatedDate"] else {
+                        continue
+                    }
                     versions.append((Double(date.text) ?? 0, id))
                 }
             }
@@ -75,7 +88,8 @@ struct RotatingSecret: Sendable {
             do {
                 if let value = try await secrets.value(of: id, stage: nil, version: version) { values.append(value) }
             } catch let failure as FunctionFailure
-                where !labelled.contains(version) && ["DecryptionFailure", "AccessDeniedException"].contains(failure.type)
+                where !labelled.contains(version)
+                && ["DecryptionFailure", "AccessDeniedException"].contains(failure.type)
             {
                 // Changing the KMS key leaves unlabelled versions under the old key, which may be disabled. Treat their
                 // passwords as unknown.
@@ -94,7 +108,8 @@ struct RotatingSecret: Sendable {
         }
         guard versionIDs["AWSCURRENT"] != version else { return "The version is current already." }
         guard versionIDs["AWSPENDING"] == version else {
-            throw FunctionFailure("Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
+            throw FunctionFailure(
+                "Function.InvalidEvent", "The version of this rotation does not have the label AWSPENDING.")
         }
         switch step {
         case .createSecret: return try await create(recipe)
@@ -107,7 +122,8 @@ struct RotatingSecret: Sendable {
     /// Runs a dry run. Its version is the current one, a copy of it, or that of an unfinished rotation whose password
     /// the database already has.
     private func check(_ recipe: any RotationRecipe, isPending: Bool) async throws -> String {
-        guard isPending, let pending = try await pending(), let current = try await secrets.value(of: id, stage: "AWSCURRENT"),
+        guard isPending, let pending = try await pending(),
+            let current = try await secrets.value(of: id, stage: "AWSCURRENT"),
             !isEqualInConstantTime(pending.bytes, current.bytes)
         else { return try await recipe.check(self) }
         if recipe.alternatesUsers {

@@ -13,12 +13,16 @@ struct ValkeyRecipe: RotationRecipe {
     func newValue(for secret: RotatingSecret) async throws -> SecretBytes {
         var value = try await secret.current()
         // Validate first: a pending value cannot be changed later, so it must not inherit a missing field.
-        for name in ["engine", "host", "username", "password"] where value.secret(name) == nil { throw Self.missingField(name) }
+        for name in ["engine", "host", "username", "password"] where value.secret(name) == nil {
+            throw Self.missingField(name)
+        }
         value.set("password", .secret(try await secret.newPassword()))
         return value.text
     }
 
-    private static func missingField(_ name: String) -> FunctionFailure { .configuration("The secret's JSON has no string '\(name)'.") }
+    private static func missingField(_ name: String) -> FunctionFailure {
+        .configuration("The secret's JSON has no string '\(name)'.")
+    }
 
     func set(_ secret: RotatingSecret) async throws -> String { try await runHelper("set", secret) }
     func test(_ secret: RotatingSecret) async throws -> String { try await runHelper("test", secret) }
@@ -31,13 +35,17 @@ struct ValkeyRecipe: RotationRecipe {
         request.set("users", .string("single"))
         request.set("action", .string(action))
         request.set("current", current.json)
-        if !secret.invocation.isTest, let pending = try await secret.pending().flatMap(SecretObject.init) { request.set("pending", pending.json) }
+        if !secret.invocation.isTest, let pending = try await secret.pending().flatMap(SecretObject.init) {
+            request.set("pending", pending.json)
+        }
         request.set("versions", .array(try await secret.newestValues(Self.versionsMax).compactMap(Self.passwordOnly)))
         switch current.json["masterarn"] {
         case nil, .null?: break
         default:
             guard let arn = current.string("masterarn") else { throw Self.missingField("masterarn") }
-            request.set("administrator", try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
+            request.set(
+                "administrator",
+                try await secret.secrets.currentObject(of: arn, called: "The secret that masterarn names").json)
         }
         return try await helper.send(request.text, for: secret.invocation)
     }

@@ -13,7 +13,9 @@ final class Sandbox: Sendable {
     /// The user and group ID inside the sandbox, and also outside if the runner is root. Not `nobody`, since that
     /// user's other processes could inspect the sandbox.
     static let user: uid_t = 65_533
-    static let systemTrustFile = [debianTrustPath, trustPath, "/etc/ssl/cert.pem"].first { (path: String) in access(path, R_OK) == 0 }
+    static let systemTrustFile = [debianTrustPath, trustPath, "/etc/ssl/cert.pem"].first { (path: String) in
+        access(path, R_OK) == 0
+    }
     private static let debianTrustPath = "/etc/ssl/certs/ca-certificates.crt"
     /// Address space that a process may reserve beyond its memory limit. Thread stacks count against RLIMIT_DATA even
     /// when unused.
@@ -22,7 +24,9 @@ final class Sandbox: Sendable {
     struct Job: Sendable {
         var command: [String]
         var memoryMiB = 128
-        var environment = ["PATH": "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": ":UTC", "SSL_CERT_FILE": trustPath]
+        var environment = [
+            "PATH": "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": ":UTC", "SSL_CERT_FILE": trustPath,
+        ]
         var view = SandboxView()
         var directory = "/tmp"
         var input: SecretBytes?
@@ -51,15 +55,19 @@ final class Sandbox: Sendable {
         guard run.exitStatus == .exited(0) else {
             let reason = run.lines.last ?? "it gives no reason"
             throw FunctionFailure.unavailable(
-                "The runner cannot make a sandbox, which takes bubblewrap 0.8 and user namespaces: \(reason)\(Self.appArmorAdvice)")
+                "The runner cannot make a sandbox, which takes bubblewrap 0.8 and user namespaces: \(reason)\(Self.appArmorAdvice)"
+            )
         }
         hasPassedCheck.store(true, ordering: .relaxed)
     }
 
     /// Advice for hosts that restrict user namespaces through AppArmor, as Ubuntu does since 24.04.
     private static var appArmorAdvice: String {
-        guard (try? TextFile.read("/proc/sys/kernel/apparmor_restrict_unprivileged_userns"))?.first == "1" else { return "" }
-        return ". This machine has kernel.apparmor_restrict_unprivileged_userns=1, so run the runner under the AppArmor profile conclave-runner "
+        guard (try? TextFile.read("/proc/sys/kernel/apparmor_restrict_unprivileged_userns"))?.first == "1" else {
+            return ""
+        }
+        return
+            ". This machine has kernel.apparmor_restrict_unprivileged_userns=1, so run the runner under the AppArmor profile conclave-runner "
             + "(docs/use/functions.md)."
     }
 
@@ -74,9 +82,18 @@ final class Sandbox: Sendable {
         var view = try view(for: job)
         // Make sandboxes the OOM killer's first choice.
         var command = ["/usr/bin/choom", "-n", "1000", "--", bubblewrap]
-        command += ["--die-with-parent", "--new-session", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try"]
-        command += ["--hostname", "localhost", "--info-fd", view.passDescriptor(information), "--seccomp", view.passDescriptor(try Self.seccompFilter())]
-        command += ["--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--size", "\(job.temporaryBytes ?? temporaryBytes)", "--tmpfs", "/tmp"]
+        command += [
+            "--die-with-parent", "--new-session", "--unshare-pid", "--unshare-ipc", "--unshare-uts",
+            "--unshare-cgroup-try",
+        ]
+        command += [
+            "--hostname", "localhost", "--info-fd", view.passDescriptor(information), "--seccomp",
+            view.passDescriptor(try Self.seccompFilter()),
+        ]
+        command += [
+            "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--size", "\(job.temporaryBytes ?? temporaryBytes)",
+            "--tmpfs", "/tmp",
+        ]
         let userArguments = Self.switchUserArguments(bubblewrap, &view)
         // Remount /dev and / read-only, since both are memory-backed and have no size limit.
         command += view.arguments + ["--remount-ro", "/dev", "--remount-ro", "/"]
@@ -84,7 +101,10 @@ final class Sandbox: Sendable {
         command += userArguments + ["--remount-ro", "/proc", "--chdir", job.directory, "--"]
         // Because it is set inside the user namespace, the process limit counts only this sandbox's processes (since
         // Linux 5.14).
-        command += ["/usr/bin/prlimit", "--nproc=\(processesMax)", "--data=\((job.memoryMiB + Self.reserveMiB) << 20)", "--nofile=1024", "--core=0"]
+        command += [
+            "/usr/bin/prlimit", "--nproc=\(processesMax)", "--data=\((job.memoryMiB + Self.reserveMiB) << 20)",
+            "--nofile=1024", "--core=0",
+        ]
         // Keep the job's variables off the command line, which every user can read. Pass them as V0, V1 and so on until
         // the final exec, so that LD_PRELOAD cannot affect the programs that build the sandbox. GNU env expands `${V0}`
         // to a single word, and does so before `-i` clears the environment.
@@ -108,7 +128,8 @@ final class Sandbox: Sendable {
         view.mount(bubblewrap, at: sandboxPath)
         return [
             "--cap-drop", "ALL", "--cap-add", "CAP_SETUID", "--cap-add", "CAP_SETGID", "--",
-            "/usr/bin/setpriv", "--reuid=\(user)", "--regid=\(user)", "--clear-groups", "--inh-caps=-all", sandboxPath, "--dev-bind", "/", "/",
+            "/usr/bin/setpriv", "--reuid=\(user)", "--regid=\(user)", "--clear-groups", "--inh-caps=-all", sandboxPath,
+            "--dev-bind", "/", "/",
         ] + namespace
     }
 
@@ -117,7 +138,8 @@ final class Sandbox: Sendable {
         try view.addFile("function:x:\(Self.user):\(Self.user)::/tmp:/bin/sh\n", at: "/etc/passwd")
         try view.addFile("function:x:\(Self.user):\n", at: "/etc/group")
         try view.addFile("passwd: files\ngroup: files\nhosts: files dns\n", at: "/etc/nsswitch.conf")
-        try view.addFile("127.0.0.1 localhost \(job.loopbackName)\n" + ((try? TextFile.read("/etc/hosts")) ?? ""), at: "/etc/hosts")
+        try view.addFile(
+            "127.0.0.1 localhost \(job.loopbackName)\n" + ((try? TextFile.read("/etc/hosts")) ?? ""), at: "/etc/hosts")
         if let trustFile {
             try view.addFile(copyOf: trustFile, at: Self.trustPath)
             view.addSymlink(Self.debianTrustPath, to: Self.trustPath)
@@ -132,8 +154,11 @@ final class Sandbox: Sendable {
     }
 
     private static func findBubblewrap() throws(FunctionFailure) -> String {
-        let folders = (EnvironmentVariables.text("PATH") ?? "/usr/bin").split(separator: ":").filter { $0.hasPrefix("/") }
-        guard let path = folders.map({ "\($0)/bwrap" }).first(where: { (path: String) in access(path, X_OK) == 0 }) else {
+        let folders = (EnvironmentVariables.text("PATH") ?? "/usr/bin").split(separator: ":").filter {
+            $0.hasPrefix("/")
+        }
+        guard let path = folders.map({ "\($0)/bwrap" }).first(where: { (path: String) in access(path, X_OK) == 0 })
+        else {
             throw .unavailable("The runner cannot make a sandbox: install bubblewrap on its machine.")
         }
         return path

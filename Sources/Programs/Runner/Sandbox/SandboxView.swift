@@ -8,8 +8,10 @@ struct SandboxView: Sendable {
     /// Programs, libraries, and the files needed to locate them and to resolve hosts. Omits the rest of /usr, since
     /// /usr/local has its own etc and var.
     private static let systemPaths = [
-        "/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share", "/usr/local/bin",
-        "/usr/local/lib", "/usr/local/lib64", "/etc/alternatives", "/etc/ld.so.cache", "/etc/resolv.conf", "/etc/services", "/etc/protocols",
+        "/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec",
+        "/usr/share", "/usr/local/bin",
+        "/usr/local/lib", "/usr/local/lib64", "/etc/alternatives", "/etc/ld.so.cache", "/etc/resolv.conf",
+        "/etc/services", "/etc/protocols",
     ]
 
     private(set) var arguments: [String] = []
@@ -30,9 +32,13 @@ struct SandboxView: Sendable {
     }
 
     /// Adds a copy of the file, which the sandbox can read regardless of who owns the original.
-    mutating func addFile(_ file: OwnedDescriptor, at destination: String) { add(["--perms", "0444", "--file", passDescriptor(file)], at: destination) }
+    mutating func addFile(_ file: OwnedDescriptor, at destination: String) {
+        add(["--perms", "0444", "--file", passDescriptor(file)], at: destination)
+    }
 
-    mutating func addFile(_ text: String, at destination: String) throws(CommandFailure) { addFile(try .inMemory([SecretBytes(utf8: text)]), at: destination) }
+    mutating func addFile(_ text: String, at destination: String) throws(CommandFailure) {
+        addFile(try .inMemory([SecretBytes(utf8: text)]), at: destination)
+    }
 
     mutating func addFile(copyOf path: String, at destination: String) throws(CommandFailure) {
         addFile(try OwnedDescriptor(open(path, O_RDONLY | O_CLOEXEC), "open '\(path)'"), at: destination)
@@ -63,7 +69,8 @@ struct SandboxView: Sendable {
         let mounted = (systemPaths + more).compactMap(resolved)
         for path in paths.compactMap(resolved) {
             guard let folder = mounted.first(where: { (path + "/").hasPrefix($0 + "/") }) else { continue }
-            throw CommandFailure(description: "'\(path)' is inside '\(folder)', which functions can see; move it elsewhere")
+            throw CommandFailure(
+                description: "'\(path)' is inside '\(folder)', which functions can see; move it elsewhere")
         }
     }
 

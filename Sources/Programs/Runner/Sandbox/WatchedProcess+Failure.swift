@@ -5,10 +5,15 @@ extension WatchedProcess.ExitStatus {
     func failure(of invocation: ClaimedInvocation) -> FunctionFailure {
         switch self {
         case .exited(0): FunctionFailure("Runtime.ExitError", "Runtime exited without providing a reason")
-        case .exited(let status): FunctionFailure("Runtime.ExitError", "Runtime exited with error: exit status \(status)")
+        case .exited(let status):
+            FunctionFailure("Runtime.ExitError", "Runtime exited with error: exit status \(status)")
         case .timedOut: invocation.timeoutFailure
-        case .tooMuchMemory: FunctionFailure("Runtime.OutOfMemory", "The function took more than its \(invocation.memoryMiB) MiB of memory.")
-        case .tooMuchOutput: FunctionFailure("Runtime.TooMuchOutput", "The function printed more than \(WatchedProcess.outputBytesMax >> 20) MiB.")
+        case .tooMuchMemory:
+            FunctionFailure(
+                "Runtime.OutOfMemory", "The function took more than its \(invocation.memoryMiB) MiB of memory.")
+        case .tooMuchOutput:
+            FunctionFailure(
+                "Runtime.TooMuchOutput", "The function printed more than \(WatchedProcess.outputBytesMax >> 20) MiB.")
         }
     }
 }

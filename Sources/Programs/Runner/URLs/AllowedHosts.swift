@@ -14,7 +14,9 @@ package struct AllowedHosts: Sendable {
         static func read(_ text: String) throws(InvalidValue) -> Entry {
             let isWildcard = text.hasPrefix("*.")
             let rest = text.dropFirst(isWildcard ? 2 : 0).lowercased()
-            if let address = NodeAddress(rest) { return Entry(host: address.host, port: address.port, isWildcard: isWildcard) }
+            if let address = NodeAddress(rest) {
+                return Entry(host: address.host, port: address.port, isWildcard: isWildcard)
+            }
             guard let address = NodeAddress(rest + ":443") else {
                 throw InvalidValue("is not a host like rotate.example.org, rotate.example.org:8443 or *.example.org")
             }
@@ -28,7 +30,10 @@ package struct AllowedHosts: Sendable {
         let host = target.host.lowercased()
         var number = in_addr()
         let isName = inet_aton(host, &number) == 0 && !host.contains(":")
-        return entries.contains { ($0.isWildcard ? isName && host.hasSuffix("." + $0.host) : host == $0.host) && $0.port ?? target.port == target.port }
+        return entries.contains {
+            ($0.isWildcard ? isName && host.hasSuffix("." + $0.host) : host == $0.host)
+                && $0.port ?? target.port == target.port
+        }
     }
 
     /// Whether the runner may connect to an address that an allowed host resolves to. A loopback address must be
@@ -36,7 +41,8 @@ package struct AllowedHosts: Sendable {
     static func canConnect(_ address: String, for host: String) -> Bool {
         guard let bits = bits(of: address) else { return false }
         func isIn(_ networks: [(String, Int)]) -> Bool {
-            networks.contains { start, length in Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
+            networks.contains { start, length in
+                Self.bits(of: start).map { ($0 ^ bits) >> ((start.contains(":") ? 128 : 32) - length) == 0 } ?? true
             }
         }
         return isIn(loopback) ? Self.bits(of: host) == bits : !isIn(forbidden)
@@ -54,7 +60,9 @@ package struct AllowedHosts: Sendable {
     /// (RFC 6052).
     private static func bits(of address: String) -> UInt128? {
         var bytes = [UInt8](repeating: 0, count: 16)
-        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else { return nil }
+        guard inet_pton(AF_INET6, address.contains(":") ? address : "::ffff:" + address, &bytes) == 1 else {
+            return nil
+        }
         let bits: UInt128 = bytes.reduce(0) { $0 << 8 | UInt128($1) }
         let isTranslated = bytes.starts(with: [0, 0x64, 0xFF, 0x9B, 0, 0, 0, 0, 0, 0, 0, 0])
         return isTranslated ? 0xFFFF_0000_0000 | bits & 0xFFFF_FFFF : bits

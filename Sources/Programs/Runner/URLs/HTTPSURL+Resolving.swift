@@ -10,12 +10,14 @@ extension HTTPSURL {
         var list: UnsafeMutablePointer<addrinfo>?
         let status = getaddrinfo(endpoint.address.host, nil, &hints, &list)
         guard status == 0, let list else {
-            throw FunctionFailure("URL.Unreachable", "\(endpoint.address.host) has no address: \(String(cString: gai_strerror(status))).")
+            throw FunctionFailure(
+                "URL.Unreachable", "\(endpoint.address.host) has no address: \(String(cString: gai_strerror(status))).")
         }
         defer { freeaddrinfo(list) }
         return sequence(first: list) { $0.pointee.ai_next }.map { entry in
             var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-            getnameinfo(entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
+            getnameinfo(
+                entry.pointee.ai_addr, entry.pointee.ai_addrlen, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST)
             return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
         }
     }

@@ -21,52 +21,66 @@ struct URLFunction: Sendable {
 
     func run(_ invocation: ClaimedInvocation) async throws -> FunctionOutcome {
         guard let url = invocation.variables["URL"].flatMap(HTTPSURL.init) else {
-            throw FunctionFailure.configuration("The function's variable URL is not an address like https://rotate.example.org/path.")
+            throw FunctionFailure.configuration(
+                "The function's variable URL is not an address like https://rotate.example.org/path.")
         }
         guard hosts.allows(url.endpoint.address) else {
-            throw FunctionFailure("URL.NotAllowed", "The runner may not call this host; start it with --allow-url-host \(url.endpoint.address).")
+            throw FunctionFailure(
+                "URL.NotAllowed",
+                "The runner may not call this host; start it with --allow-url-host \(url.endpoint.address).")
         }
         let secrets = FunctionSecrets(cluster: cluster, credentials: invocation.credentials)
         let headers = try headers(invocation, url, key: try await signingKey(invocation, secrets))
         let context = try await tlsContext(invocation, secrets)
         do {
             let connection = try await connect(url, context, invocation)
-            let answer = try await connection.post(url.target, headers: headers, body: ByteBuffer(string: invocation.payload))
+            let answer = try await connection.post(
+                url.target, headers: headers, body: ByteBuffer(string: invocation.payload))
             await connection.close()
             return Self.outcome(answer)
         } catch let failure as ClientFailure {
-            let distrust = failure.certificateError.map { "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file." }
+            let distrust = failure.certificateError.map {
+                "The certificate of \(url.endpoint.url) is not trusted (\($0)); see the runner's --trust-file."
+            }
             throw FunctionFailure("URL.Unreachable", distrust ?? "There is \(failure).")
         }
     }
 
     /// Connects to exactly the addresses that were checked, since a second DNS lookup could return different ones.
-    private func connect(_ url: HTTPSURL, _ context: TLSContext, _ invocation: ClaimedInvocation) async throws -> HTTPSConnection {
+    private func connect(_ url: HTTPSURL, _ context: TLSContext, _ invocation: ClaimedInvocation) async throws
+        -> HTTPSConnection
+    {
         let host = url.endpoint.address.host
-        var failure: any Error = FunctionFailure("URL.NotAllowed", "\(host) leads to a loopback, link-local or reserved address.")
+        var failure: any Error = FunctionFailure(
+            "URL.NotAllowed", "\(host) leads to a loopback, link-local or reserved address.")
         for address in try await runBlocking({ try url.resolve() }) where AllowedHosts.canConnect(address, for: host) {
             try Task.checkCancellation()
             do {
                 // Longer than the invocation's timeout, so that the invocation's deadline fires first.
                 let timeout = TimeAmount.seconds(Int64(invocation.timeoutSeconds) + 5)
-                return try await HTTPSConnection.open(url.endpoint, dialing: address, context: context, answerTimeout: timeout)
+                return try await HTTPSConnection.open(
+                    url.endpoint, dialing: address, context: context, answerTimeout: timeout)
             } catch { failure = error }
         }
         throw failure
     }
 
-    private func headers(_ invocation: ClaimedInvocation, _ url: HTTPSURL, key: HMACKey) throws -> [(name: String, value: String)] {
+    private func headers(_ invocation: ClaimedInvocation, _ url: HTTPSURL, key: HMACKey) throws -> [(
+        name: String, value: String
+    )] {
         let time = WallClock.seconds
         let signed = SecretBytes(utf8: "\(invocation.id).\(time).\(invocation.payload)")
         var headers: [(name: String, value: String)] = [
-            ("host", url.endpoint.hostHeader), ("content-type", "application/json"), ("user-agent", "conclave/\(Release.version)"),
+            ("host", url.endpoint.hostHeader), ("content-type", "application/json"),
+            ("user-agent", "conclave/\(Release.version)"),
             ("webhook-id", invocation.id), ("webhook-timestamp", "\(time)"),
             ("webhook-signature", "v1," + Data(key.authenticate(signed.bytes).bytes).base64EncodedString()),
         ]
         if try invocation.flag("SEND_CREDENTIALS") == true {
             let credentials = invocation.credentials
             headers += [
-                ("conclave-access-key-id", credentials.accessKeyID), ("conclave-secret-access-key", credentials.secret.revealed),
+                ("conclave-access-key-id", credentials.accessKeyID),
+                ("conclave-secret-access-key", credentials.secret.revealed),
                 ("conclave-session-token", credentials.sessionToken ?? ""),
             ]
         }
@@ -75,7 +89,8 @@ struct URLFunction: Sendable {
 
     private func signingKey(_ invocation: ClaimedInvocation, _ secrets: FunctionSecrets) async throws -> HMACKey {
         guard let name = invocation.variables["SIGNING_SECRET"] else {
-            throw FunctionFailure.configuration("The function has no variable SIGNING_SECRET, the name of the secret that signs its events.")
+            throw FunctionFailure.configuration(
+                "The function has no variable SIGNING_SECRET, the name of the secret that signs its events.")
         }
         let title = "The secret that SIGNING_SECRET names"
         let value = try await secrets.current(of: name, called: title)
@@ -90,11 +105,14 @@ struct URLFunction: Sendable {
 
     private func tlsContext(_ invocation: ClaimedInvocation, _ secrets: FunctionSecrets) async throws -> TLSContext {
         let authorities = try trustFile.map { try TextFile.readPEM($0) }
-        guard let name = invocation.variables["CLIENT_CERTIFICATE_SECRET"] else { return try TLSContext.apiClient(trusting: authorities) }
+        guard let name = invocation.variables["CLIENT_CERTIFICATE_SECRET"] else {
+            return try TLSContext.apiClient(trusting: authorities)
+        }
         let title = "The secret that CLIENT_CERTIFICATE_SECRET names"
         let value = try await secrets.currentObject(of: name, called: title)
         guard let certificate = value.string("certificate"), let key = value.secret("key"),
-            let context = try? TLSContext.apiClient(trusting: authorities, credential: Credential(certificatePEM: certificate, privateKeyPEM: key))
+            let context = try? TLSContext.apiClient(
+                trusting: authorities, credential: Credential(certificatePEM: certificate, privateKeyPEM: key))
         else { throw FunctionFailure.configuration("\(title) needs a 'certificate' and its 'key', both in PEM.") }
         return context
     }
@@ -102,12 +120,17 @@ struct URLFunction: Sendable {
     private static func outcome(_ answer: ClientResponse) -> FunctionOutcome {
         switch answer.status {
         case 200..<300:
-            return answer.body.withUnsafeBytes { FunctionOutcome(answer: $0.isEmpty ? Array("null".utf8) : Array($0), isError: false) }
+            return answer.body.withUnsafeBytes {
+                FunctionOutcome(answer: $0.isEmpty ? Array("null".utf8) : Array($0), isError: false)
+            }
         case 300..<400:
-            return FunctionOutcome(FunctionFailure("URL.Status", "The endpoint answers with status \(answer.status), and no redirect is followed."))
+            return FunctionOutcome(
+                FunctionFailure(
+                    "URL.Status", "The endpoint answers with status \(answer.status), and no redirect is followed."))
         case _ where SecretObject(answer.body)?.secret("errorMessage") != nil:
             return answer.body.withUnsafeBytes { FunctionOutcome(answer: $0, isError: true) }
-        default: return FunctionOutcome(FunctionFailure("URL.Status", "The endpoint answers with status \(answer.status)."))
+        default:
+            return FunctionOutcome(FunctionFailure("URL.Status", "The endpoint answers with status \(answer.status)."))
         }
     }
 }

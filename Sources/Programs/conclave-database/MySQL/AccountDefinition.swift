@@ -3,7 +3,9 @@ struct AccountDefinition {
     /// An authentication method. A MariaDB account can have several, any of which is enough to log in.
     struct AuthenticationMethod {
         static let native = "mysql_native_password"
-        private static let passwordPlugins = [native, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password"]
+        private static let passwordPlugins = [
+            native, "mysql_old_password", "ed25519", "parsec", "caching_sha2_password", "sha256_password",
+        ]
         private static let passwordlessPlugins = ["unix_socket", "named_pipe", "gssapi"]
 
         let plugin: String
@@ -19,11 +21,15 @@ struct AccountDefinition {
     /// Account options by their leading keywords, with their default values.
     private static let options: [(name: String, default: String)] =
         [
-            ("DEFAULT ROLE", "NONE"), ("REQUIRE", "NONE"), ("PASSWORD EXPIRE", "DEFAULT"), ("PASSWORD HISTORY", "DEFAULT"),
-            ("PASSWORD REUSE INTERVAL", "DEFAULT"), ("PASSWORD REQUIRE CURRENT", "DEFAULT"), ("FAILED_LOGIN_ATTEMPTS", "0"),
+            ("DEFAULT ROLE", "NONE"), ("REQUIRE", "NONE"), ("PASSWORD EXPIRE", "DEFAULT"),
+            ("PASSWORD HISTORY", "DEFAULT"),
+            ("PASSWORD REUSE INTERVAL", "DEFAULT"), ("PASSWORD REQUIRE CURRENT", "DEFAULT"),
+            ("FAILED_LOGIN_ATTEMPTS", "0"),
             ("PASSWORD_LOCK_TIME", "0"), ("ACCOUNT", "UNLOCK"), ("ATTRIBUTE", ""), ("AND IDENTIFIED", ""),
         ]
-        + ["QUERIES_PER_HOUR", "UPDATES_PER_HOUR", "CONNECTIONS_PER_HOUR", "USER_CONNECTIONS", "STATEMENT_TIME"].map { ("MAX_\($0)", "0") }
+        + ["QUERIES_PER_HOUR", "UPDATES_PER_HOUR", "CONNECTIONS_PER_HOUR", "USER_CONNECTIONS", "STATEMENT_TIME"].map {
+            ("MAX_\($0)", "0")
+        }
 
     private(set) var methods: [AuthenticationMethod] = []
     private(set) var traits: [AccountTrait] = []
@@ -46,7 +52,9 @@ struct AccountDefinition {
                 }
             }
             methods += Self.methods(clauses[0].value)
-            for clause in clauses.dropFirst() { add(clause.name, clause.value.joined(separator: " "), default: clause.default) }
+            for clause in clauses.dropFirst() {
+                add(clause.name, clause.value.joined(separator: " "), default: clause.default)
+            }
         }
         if methods.isEmpty { methods = [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: nil)] }
     }
@@ -69,9 +77,12 @@ struct AccountDefinition {
     /// Parses `IDENTIFIED BY PASSWORD 'hash'`, `IDENTIFIED VIA a OR b USING 'hash'`, or MySQL's `IDENTIFIED 'a' AS
     /// 'hash'` (with WITH already removed).
     private static func methods(_ words: [String]) -> [AuthenticationMethod] {
-        if words.starts(with: ["IDENTIFIED", "BY"]) { return [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: words.last)] }
+        if words.starts(with: ["IDENTIFIED", "BY"]) {
+            return [AuthenticationMethod(plugin: AuthenticationMethod.native, argument: words.last)]
+        }
         return words.dropFirst().drop { $0 == "VIA" }.split(separator: "OR").map { method in
-            AuthenticationMethod(plugin: method[method.startIndex].filter { !"'`".contains($0) }, argument: method.dropFirst(2).first)
+            AuthenticationMethod(
+                plugin: method[method.startIndex].filter { !"'`".contains($0) }, argument: method.dropFirst(2).first)
         }
     }
 }

@@ -11,7 +11,8 @@ struct Grant {
     /// Returns nil for the grants that MariaDB lists for roles and PUBLIC, whose names have no host part.
     init?(_ line: String) {
         let words = StatementTokenizer.split(line)
-        guard let end = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains), end > 1, words[end + 1].utf8.contains(UInt8(ascii: "@"))
+        guard let end = words.dropLast().firstIndex(where: ["TO", "FROM", "FOR"].contains), end > 1,
+            words[end + 1].utf8.contains(UInt8(ascii: "@"))
         else { return nil }
         let on = words[1..<end].firstIndex(of: "ON")
         verb = words[0]
@@ -23,17 +24,29 @@ struct Grant {
     /// One trait per privilege, column and role, since the server groups them into lines arbitrarily.
     var traits: [AccountTrait] {
         if verb == "SET" {
-            return [AccountTrait("the default role", add: AccountTrait.Change("SET \(list) FOR"), remove: AccountTrait.Change("SET DEFAULT ROLE NONE FOR"))]
+            return [
+                AccountTrait(
+                    "the default role", add: AccountTrait.Change("SET \(list) FOR"),
+                    remove: AccountTrait.Change("SET DEFAULT ROLE NONE FOR"))
+            ]
         }
         let items = StatementTokenizer.split(list, at: ",")
-        guard let object else { return items.flatMap { indivisibleTraits($0, called: "the role \($0)", option: "ADMIN OPTION") } }
-        if list == "PROXY" { return indivisibleTraits("PROXY ON \(object)", called: "PROXY ON \(object)", option: "GRANT OPTION") }
+        guard let object else {
+            return items.flatMap { indivisibleTraits($0, called: "the role \($0)", option: "ADMIN OPTION") }
+        }
+        if list == "PROXY" {
+            return indivisibleTraits("PROXY ON \(object)", called: "PROXY ON \(object)", option: "GRANT OPTION")
+        }
         if object == "*.*", items.allSatisfy(Self.isDynamic) {
             return items.flatMap { indivisibleTraits("\($0) ON *.*", called: "\($0) ON *.*", option: "GRANT OPTION") }
         }
         let privileges = items.filter { $0 != "USAGE" }.flatMap(Self.splitByColumn).map { "\($0) ON \(object)" }
         guard verb == "GRANT" else {
-            return privileges.map { AccountTrait("REVOKE \($0)", add: AccountTrait.Change("REVOKE \($0) FROM"), remove: AccountTrait.Change("GRANT \($0) TO")) }
+            return privileges.map {
+                AccountTrait(
+                    "REVOKE \($0)", add: AccountTrait.Change("REVOKE \($0) FROM"),
+                    remove: AccountTrait.Change("GRANT \($0) TO"))
+            }
         }
         // On a table that does not exist, the server accepts a grant only together with CREATE, which ALL includes.
         let isTable = object.utf8.first == UInt8(ascii: "`") && object.utf8.last == UInt8(ascii: "`")
@@ -41,13 +54,19 @@ struct Grant {
         let keywords = hasCreate && list != "ALL PRIVILEGES" ? "GRANT CREATE," : "GRANT"
         let option = isGrantable ? "WITH GRANT OPTION" : ""
         func trait(_ subject: String, give: String, includedIn: String? = nil) -> AccountTrait {
-            var trait = AccountTrait(subject, add: AccountTrait.Change(give, option), remove: AccountTrait.Change("REVOKE \(subject) FROM"))
+            var trait = AccountTrait(
+                subject, add: AccountTrait.Change(give, option), remove: AccountTrait.Change("REVOKE \(subject) FROM"))
             trait.includedIn = includedIn
             trait.hasValue = false
             return trait
         }
-        let traits = privileges.map { trait($0, give: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)") }
-        return isGrantable ? traits + [trait("GRANT OPTION ON \(object)", give: "GRANT \(hasCreate ? "CREATE" : "USAGE") ON \(object) TO")] : traits
+        let traits = privileges.map {
+            trait($0, give: "\(keywords) \($0) TO", includedIn: "ALL PRIVILEGES ON \(object)")
+        }
+        return isGrantable
+            ? traits + [
+                trait("GRANT OPTION ON \(object)", give: "GRANT \(hasCreate ? "CREATE" : "USAGE") ON \(object) TO")
+            ] : traits
     }
 
     /// MySQL lists dynamic privileges on separate lines, and keeps a GRANT OPTION for each. MariaDB's READ_ONLY ADMIN
@@ -60,7 +79,12 @@ struct Grant {
         let grant = "GRANT \(what) TO"
         let revoke = AccountTrait.Change("REVOKE \(what) FROM")
         let plain = AccountTrait(subject, add: AccountTrait.Change(grant), remove: revoke)
-        return isGrantable ? [plain, AccountTrait("\(option) for \(subject)", add: AccountTrait.Change(grant, "WITH \(option)"), remove: revoke)] : [plain]
+        return isGrantable
+            ? [
+                plain,
+                AccountTrait(
+                    "\(option) for \(subject)", add: AccountTrait.Change(grant, "WITH \(option)"), remove: revoke),
+            ] : [plain]
     }
 
     /// Splits `UPDATE (a, b)` into `UPDATE (a)` and `UPDATE (b)`.

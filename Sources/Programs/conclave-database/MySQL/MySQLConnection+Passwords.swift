@@ -7,11 +7,15 @@ extension MySQLConnection {
     /// The error codes with which MariaDB rejects a hash. ALTER USER returns the second one for any failure.
     static let hashRejectedCodes = [ER_OPTION_PREVENTS_STATEMENT, ER_CANNOT_USER]
 
-    func definition(of account: String) throws(Failure) -> AccountDefinition { AccountDefinition(try run("SHOW CREATE USER \(account)")) }
+    func definition(of account: String) throws(Failure) -> AccountDefinition {
+        AccountDefinition(try run("SHOW CREATE USER \(account)"))
+    }
 
     /// Runs CREATE USER or ALTER USER with an IDENTIFIED clause for `methods`. Every method that stores a password gets
     /// `password`.
-    func runWithPassword(_ prefix: String, by password: String, methods: [AccountDefinition.AuthenticationMethod], _ suffix: String = "") throws(Failure) {
+    func runWithPassword(
+        _ prefix: String, by password: String, methods: [AccountDefinition.AuthenticationMethod], _ suffix: String = ""
+    ) throws(Failure) {
         let text = literal(password)
         guard isMariaDB else {
             try run("\(prefix) IDENTIFIED WITH \(literal(methods[0].plugin)) BY \(text) \(suffix)")
@@ -20,7 +24,8 @@ extension MySQLConnection {
         func statement(hash: String?) -> String {
             let clauses = methods.map { method in
                 guard method.storesPassword else { return method.clause }
-                return "\(method.plugin) USING \((method.plugin == AccountDefinition.AuthenticationMethod.native ? hash : nil) ?? "PASSWORD(\(text))")"
+                return
+                    "\(method.plugin) USING \((method.plugin == AccountDefinition.AuthenticationMethod.native ? hash : nil) ?? "PASSWORD(\(text))")"
             }
             return "\(prefix) IDENTIFIED VIA \(clauses.joined(separator: " OR ")) \(suffix)"
         }
@@ -32,7 +37,9 @@ extension MySQLConnection {
 
     /// The hash that mysql_native_password stores. Nil if OpenSSL forbids SHA-1.
     static func nativeHash(of password: String) -> String? {
-        sha1(Array(password.utf8)).flatMap(sha1).map { "*" + $0.map { ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: true) }.joined() }
+        sha1(Array(password.utf8)).flatMap(sha1).map {
+            "*" + $0.map { ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: true) }.joined()
+        }
     }
 
     private static func sha1(_ bytes: [UInt8]) -> [UInt8]? {

@@ -15,17 +15,28 @@ final class MySQLConnection {
         try set(MYSQL_OPT_PROTOCOL, [MYSQL_PROTOCOL_TCP.rawValue])
         // Prevent the server from requesting local files or the cleartext password.
         try set(MYSQL_OPT_LOCAL_INFILE, [UInt32(0)])
-        try set(MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec")
+        try set(
+            MARIADB_OPT_RESTRICTED_AUTH,
+            "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec")
         try set(MYSQL_SET_CHARSET_NAME, "utf8mb4")
-        for limit in [MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT] { try set(limit, [UInt32(serverTimeoutSeconds)]) }
-        for option in [MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT] { try set(option, [my_bool(authorities == nil ? 0 : 1)]) }
+        for limit in [MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT] {
+            try set(limit, [UInt32(serverTimeoutSeconds)])
+        }
+        for option in [MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT] {
+            try set(option, [my_bool(authorities == nil ? 0 : 1)])
+        }
         if let authorities { try set(MYSQL_OPT_SSL_CA, authorities) }
 
         let flags = UInt(CLIENT_CAN_HANDLE_EXPIRED_PASSWORDS)
-        guard mysql_real_connect(handle, login.host, login.user, login.password, login.database, UInt32(login.port), nil, flags) != nil else {
-            let isUnreachable = [CR_CONNECTION_ERROR, CR_CONN_HOST_ERROR, CR_UNKNOWN_HOST, CR_IPSOCK_ERROR].contains(lastErrorCode)
+        guard
+            mysql_real_connect(
+                handle, login.host, login.user, login.password, login.database, UInt32(login.port), nil, flags) != nil
+        else {
+            let isUnreachable = [CR_CONNECTION_ERROR, CR_CONN_HOST_ERROR, CR_UNKNOWN_HOST, CR_IPSOCK_ERROR].contains(
+                lastErrorCode)
             var failure = Failure(isUnreachable ? .network : isClientError ? .connection : .login, lastError)
-            failure.isWrongPassword = [ER_ACCESS_DENIED_ERROR, ER_ACCESS_DENIED_NO_PASSWORD_ERROR].contains(lastErrorCode)
+            failure.isWrongPassword = [ER_ACCESS_DENIED_ERROR, ER_ACCESS_DENIED_NO_PASSWORD_ERROR].contains(
+                lastErrorCode)
             throw failure
         }
         try setUp()
@@ -43,7 +54,9 @@ final class MySQLConnection {
         do throws(Failure) {
             // Fix the quoting rules that `literal` and `StatementTokenizer` assume, regardless of the server's
             // defaults.
-            try run("SET NAMES utf8mb4, SESSION sql_mode = '', SESSION sql_quote_show_create = 1, SESSION lock_wait_timeout = \(serverTimeoutSeconds)")
+            try run(
+                "SET NAMES utf8mb4, SESSION sql_mode = '', SESSION sql_quote_show_create = 1, SESSION lock_wait_timeout = \(serverTimeoutSeconds)"
+            )
             // MariaDB accepts SET even with an expired password, so probe with a query.
             try run("SELECT 1")
             isPasswordExpired = false
@@ -67,7 +80,8 @@ final class MySQLConnection {
         defer { mysql_free_result(result) }
         var rows: [[String]] = []
         while let row = mysql_fetch_row(result) {
-            rows.append((0..<Int(mysql_num_fields(result))).map { column in row[column].map { String(cString: $0) } ?? "" })
+            rows.append(
+                (0..<Int(mysql_num_fields(result))).map { column in row[column].map { String(cString: $0) } ?? "" })
         }
         return rows
     }
@@ -99,15 +113,22 @@ final class MySQLConnection {
 
     private var lastError: String { String(cString: mysql_error(handle)) }
     /// Whether the last error came from the client library rather than the server.
-    private var isClientError: Bool { (CR_MIN_ERROR...CR_MAX_ERROR).contains(lastErrorCode) || (CER_MIN_ERROR...CER_MAX_ERROR).contains(lastErrorCode) }
+    private var isClientError: Bool {
+        (CR_MIN_ERROR...CR_MAX_ERROR).contains(lastErrorCode) || (CER_MIN_ERROR...CER_MAX_ERROR).contains(lastErrorCode)
+    }
 
     private var refusal: Failure {
         guard !isClientError else { return Failure(.connection, lastError) }
         // The server's message for a parse error quotes the statement, which may contain a password.
-        return Failure(.rights, "the server refuses '\(user)': \(lastErrorCode == ER_PARSE_ERROR ? "it does not know the statement" : lastError)")
+        return Failure(
+            .rights,
+            "the server refuses '\(user)': \(lastErrorCode == ER_PARSE_ERROR ? "it does not know the statement" : lastError)"
+        )
     }
 
     private func set(_ option: mysql_option, _ value: UnsafeRawPointer) throws(Failure) {
-        guard mysql_options(handle, option, value) == 0 else { throw Failure(.connection, "libmariadb does not know option \(option.rawValue)") }
+        guard mysql_options(handle, option, value) == 0 else {
+            throw Failure(.connection, "libmariadb does not know option \(option.rawValue)")
+        }
     }
 }

@@ -30,7 +30,8 @@ struct MySQLPair: UserPair {
         let sameNameAccounts = rows.filter { $0[1] != hostPattern }.map { connection.account($0[0], at: $0[1]) }
         guard sameNameAccounts.isEmpty else {
             let advice = "Merge the accounts that share a user name"
-            throw Failure(.users, "clients that log in as \(sameNameAccounts.summary) would not get the new password. \(advice)")
+            throw Failure(
+                .users, "clients that log in as \(sameNameAccounts.summary) would not get the new password. \(advice)")
         }
         otherExisted = rows.count > 1
     }
@@ -41,7 +42,8 @@ struct MySQLPair: UserPair {
         let notes = try methodNotes(template) + staleGrantNotes()
         if !otherExisted {
             try compare().checkCanAlign()
-            try connection.runWithPassword("CREATE USER \(other)", by: login.password, methods: template.methods, template.attribute)
+            try connection.runWithPassword(
+                "CREATE USER \(other)", by: login.password, methods: template.methods, template.attribute)
         }
         let more = try align()
         if otherExisted { try setPassword(of: login, methods: template.methods) }
@@ -55,11 +57,14 @@ struct MySQLPair: UserPair {
         try connection.run("ALTER USER \(current)")
         let comparison = try compare()
         try comparison.checkCanAlign()
-        for (differences, user, holder) in [(comparison.missing, names.current, current), (comparison.extra, names.other, other)] {
+        for (differences, user, holder) in [
+            (comparison.missing, names.current, current), (comparison.extra, names.other, other),
+        ] {
             // Repeating a global grant would remove its partial revokes.
             let hasPartialRevokes = try traits(of: user).contains { $0.subject.hasPrefix("REVOKE") }
             for trait in differences {
-                guard let addition = trait.add, addition.prefix != "ALTER USER", !hasPartialRevokes || trait.isOnObject else { continue }
+                guard let addition = trait.add, addition.prefix != "ALTER USER", !hasPartialRevokes || trait.isOnObject
+                else { continue }
                 do throws(Failure) {
                     try connection.run(addition.statement(for: holder))
                 } catch {
@@ -80,10 +85,15 @@ struct MySQLPair: UserPair {
     func apply(_ change: AccountTrait.Change) throws(Failure) {
         // When going straight from an interval to the default, MySQL 8.4 updates its table but not its in-memory
         // account.
-        if change.suffix == "PASSWORD EXPIRE DEFAULT" { try connection.run("ALTER USER \(other) PASSWORD EXPIRE NEVER") }
+        if change.suffix == "PASSWORD EXPIRE DEFAULT" {
+            try connection.run("ALTER USER \(other) PASSWORD EXPIRE NEVER")
+        }
         // One REVOKE can also remove the privilege that the next one names.
-        let alreadyRevoked = [ER_NONEXISTING_GRANT, ER_NONEXISTING_TABLE_GRANT, ER_NONEXISTING_PROC_GRANT, ER_CANNOT_REVOKE_ROLE]
-        _ = try connection.rows(change.statement(for: other), unless: change.prefix.hasPrefix("REVOKE") ? alreadyRevoked : [])
+        let alreadyRevoked = [
+            ER_NONEXISTING_GRANT, ER_NONEXISTING_TABLE_GRANT, ER_NONEXISTING_PROC_GRANT, ER_CANNOT_REVOKE_ROLE,
+        ]
+        _ = try connection.rows(
+            change.statement(for: other), unless: change.prefix.hasPrefix("REVOKE") ? alreadyRevoked : [])
     }
 
     // MARK: Reading
@@ -95,8 +105,11 @@ struct MySQLPair: UserPair {
     /// Returns no traits if the account does not exist. Roles precede the option that makes them the default.
     private func traits(of user: String) throws(Failure) -> [AccountTrait] {
         let account = connection.account(user, at: hostPattern)
-        guard let grants = try connection.rows("SHOW GRANTS FOR \(account)", unless: [ER_NONEXISTING_GRANT]) else { return [] }
-        return try grants.compactMap { Grant($0[0]) }.flatMap(\.traits) + connection.definition(of: account).traits + hiddenLifetime(of: user)
+        guard let grants = try connection.rows("SHOW GRANTS FOR \(account)", unless: [ER_NONEXISTING_GRANT]) else {
+            return []
+        }
+        return try grants.compactMap { Grant($0[0]) }.flatMap(\.traits) + connection.definition(of: account).traits
+            + hiddenLifetime(of: user)
     }
 
     /// Reads the password lifetime, which MySQL's SHOW CREATE USER omits while the password is marked as expired.
@@ -107,11 +120,15 @@ struct MySQLPair: UserPair {
                 AND password_expired = 'Y' AND password_lifetime IS NOT NULL
             """
         return try connection.run(query).map { days in
-            .option("PASSWORD EXPIRE", "PASSWORD EXPIRE \(days == "0" ? "NEVER" : "INTERVAL \(days) DAY")", default: "PASSWORD EXPIRE DEFAULT")
+            .option(
+                "PASSWORD EXPIRE", "PASSWORD EXPIRE \(days == "0" ? "NEVER" : "INTERVAL \(days) DAY")",
+                default: "PASSWORD EXPIRE DEFAULT")
         }
     }
 
-    private func partitionStale(_ traits: [AccountTrait], of holder: String) throws(Failure) -> (live: [AccountTrait], gone: [AccountTrait]) {
+    private func partitionStale(_ traits: [AccountTrait], of holder: String) throws(Failure) -> (
+        live: [AccountTrait], gone: [AccountTrait]
+    ) {
         var live: [AccountTrait] = []
         var gone: [AccountTrait] = []
         for trait in traits {
@@ -142,11 +159,14 @@ struct MySQLPair: UserPair {
     private func methodNotes(_ template: AccountDefinition) throws(Failure) -> Notes {
         func traits(_ definition: AccountDefinition) -> [AccountTrait] {
             let plugins = definition.methods.filter(\.storesPassword).map(\.plugin).joined(separator: " OR ")
-            return definition.methods.filter { !$0.storesPassword }.map { .option("the login method \($0.plugin)", $0.clause, default: "") }
+            return definition.methods.filter { !$0.storesPassword }.map {
+                .option("the login method \($0.plugin)", $0.clause, default: "")
+            }
                 + (plugins.isEmpty ? [] : [.option("the password plugin", plugins, default: "")])
         }
         guard otherExisted else { return [] }
-        let comparison = UserComparison(names, current: traits(template), other: traits(try connection.definition(of: other)))
+        let comparison = UserComparison(
+            names, current: traits(template), other: traits(try connection.definition(of: other)))
         try comparison.checkCanAlign()
         return comparison.notes
     }
@@ -159,13 +179,17 @@ struct MySQLPair: UserPair {
         } catch {
             // A server that forbids password reuse rejects the password if an earlier attempt has already set it. Try a
             // login only in that case, where it is likely to succeed.
-            guard error.stage == .rights, try isPasswordReuseError(), (try? MySQLSession.open(login, as: "AWSPENDING")) != nil else { throw error }
+            guard error.stage == .rights, try isPasswordReuseError(),
+                (try? MySQLSession.open(login, as: "AWSPENDING")) != nil
+            else { throw error }
         }
         // Clients with the old password may have triggered the failed-login lock. A manually locked account never
         // reaches this point.
         try connection.run("ALTER USER \(other) ACCOUNT UNLOCK")
         // MySQL before 8.0.14 has neither this statement nor dual passwords.
-        if !connection.isMariaDB { _ = try connection.rows("ALTER USER \(other) DISCARD OLD PASSWORD", unless: [ER_PARSE_ERROR]) }
+        if !connection.isMariaDB {
+            _ = try connection.rows("ALTER USER \(other) DISCARD OLD PASSWORD", unless: [ER_PARSE_ERROR])
+        }
     }
 
     /// Whether the last statement failed because of a password reuse policy. Call it immediately after the failure.

@@ -35,13 +35,18 @@ struct MySQLSession: DatabaseSession {
         return ["the password has expired, so the account's definition cannot be read; a rotation sets a new password"]
     }
 
-    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes { try pair(of: model, and: other.user).prepare(other) }
+    func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
+        try pair(of: model, and: other.user).prepare(other)
+    }
 
-    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes { try pair(of: model, and: other).dryRun() }
+    func dryRunPrepare(_ other: String, like model: Self) throws(Failure) -> Notes {
+        try pair(of: model, and: other).dryRun()
+    }
 
     private func pair(of model: Self, and other: String) throws(Failure) -> MySQLPair {
         try checkNotExpired()
-        return try MySQLPair(connection, current: model.login.user, other: other, hostPattern: model.ownAccount().hostPattern)
+        return try MySQLPair(
+            connection, current: model.login.user, other: other, hostPattern: model.ownAccount().hostPattern)
     }
 
     /// The account that the server chose for the login.
@@ -52,7 +57,8 @@ struct MySQLSession: DatabaseSession {
         let user = String(decoding: account[..<at], as: UTF8.self)
         let hosts = String(decoding: account[at...].dropFirst(), as: UTF8.self)
         guard login.hasUser(user) else {
-            throw Failure(.login, "the server takes '\(login.user)' for another account, \(connection.account(user, at: hosts))")
+            throw Failure(
+                .login, "the server takes '\(login.user)' for another account, \(connection.account(user, at: hosts))")
         }
         return SingleUserAccount(connection: connection, login: login, hostPattern: hosts)
     }

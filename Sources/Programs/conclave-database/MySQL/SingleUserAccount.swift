@@ -46,25 +46,38 @@ struct SingleUserAccount {
             // Name the account explicitly: with CURRENT_USER() the statement succeeds but changes nothing.
             try connection.runWithPassword("ALTER USER \(name)", by: password, methods: methods)
         } else {
-            try Self.set(password, triesHash: stored.first?.plugin == AccountDefinition.AuthenticationMethod.native, connection)
+            try Self.set(
+                password, triesHash: stored.first?.plugin == AccountDefinition.AuthenticationMethod.native, connection)
         }
         guard let hash = MySQLConnection.nativeHash(of: password) else { return }
-        let native = try connection.definition(of: "CURRENT_USER()").methods.filter { $0.plugin == AccountDefinition.AuthenticationMethod.native }
+        let native = try connection.definition(of: "CURRENT_USER()").methods.filter {
+            $0.plugin == AccountDefinition.AuthenticationMethod.native
+        }
         guard native.allSatisfy({ $0.argument == "'\(hash)'" }) else {
-            throw Failure(.rights, "the server has taken the new password, but \(name) still has another one for mysql_native_password")
+            throw Failure(
+                .rights,
+                "the server has taken the new password, but \(name) still has another one for mysql_native_password")
         }
     }
 
     /// Must run first if the password has expired, since the server allows no reads until then.
-    static func replaceExpiredPassword(of login: Login, by password: String, _ connection: MySQLConnection) throws(Failure) {
-        if connection.isMariaDB { try set(password, triesHash: true, connection) } else { try alter(login, to: password, connection) }
+    static func replaceExpiredPassword(of login: Login, by password: String, _ connection: MySQLConnection)
+        throws(Failure)
+    {
+        if connection.isMariaDB {
+            try set(password, triesHash: true, connection)
+        } else {
+            try alter(login, to: password, connection)
+        }
         try connection.setUp()
     }
 
     /// Call after `replaceExpiredPassword`, which changes only the first of MariaDB's authentication methods.
     func setRemainingPasswords(_ password: String) throws(Failure) {
         _ = try dryRun()
-        if connection.isMariaDB, try connection.definition(of: "CURRENT_USER()").methods.count(where: \.storesPassword) > 1 {
+        if connection.isMariaDB,
+            try connection.definition(of: "CURRENT_USER()").methods.count(where: \.storesPassword) > 1
+        {
             try setPassword(password)
         }
     }
@@ -82,7 +95,9 @@ struct SingleUserAccount {
     // MARK: Statements
 
     private static func alter(_ login: Login, to password: String, _ connection: MySQLConnection) throws(Failure) {
-        try connection.run("ALTER USER USER() IDENTIFIED BY \(connection.literal(password)) REPLACE \(connection.literal(login.password))")
+        try connection.run(
+            "ALTER USER USER() IDENTIFIED BY \(connection.literal(password)) REPLACE \(connection.literal(login.password))"
+        )
     }
 
     /// MariaDB's SET PASSWORD needs no privilege, and changes the first method that has a password.
@@ -92,7 +107,8 @@ struct SingleUserAccount {
             if try connection.rows("SET PASSWORD = '\(hash)'", unless: codes) != nil { return }
             if connection.lastErrorCode == noPasswordMethodCode, try accountHasHash(hash, connection) { return }
         }
-        _ = try connection.rows("SET PASSWORD = PASSWORD(\(connection.literal(password)))", unless: [noPasswordMethodCode])
+        _ = try connection.rows(
+            "SET PASSWORD = PASSWORD(\(connection.literal(password)))", unless: [noPasswordMethodCode])
     }
 
     private static func accountHasHash(_ hash: String, _ connection: MySQLConnection) throws(Failure) -> Bool {
@@ -106,15 +122,22 @@ struct SingleUserAccount {
     private func failIfAny(_ withOldPassword: [SameNameAccount]) throws(Failure) {
         guard !withOldPassword.isEmpty else { return }
         let accounts = withOldPassword.map(\.account).summary
-        throw Failure(.rights, "the old password would keep working for \(accounts). Merge the accounts that share this user name")
+        throw Failure(
+            .rights, "the old password would keep working for \(accounts). Merge the accounts that share this user name"
+        )
     }
 
     private func checkCanChangeAllPasswords(of methods: [AccountDefinition.AuthenticationMethod]) throws(Failure) {
         let stored = methods.filter(\.storesPassword).map(\.plugin)
         // Without options the statement changes nothing, but needs the same privilege.
-        guard stored.count > 1, try connection.rows("ALTER USER CURRENT_USER()", unless: [ER_SPECIFIC_ACCESS_DENIED_ERROR]) == nil else { return }
+        guard stored.count > 1,
+            try connection.rows("ALTER USER CURRENT_USER()", unless: [ER_SPECIFIC_ACCESS_DENIED_ERROR]) == nil
+        else { return }
         let advice = "Keep one of them, or rotate with alternating users"
-        throw Failure(.rights, "\(name) has passwords for \(stored.summary), and may change only the first, so the old one would remain. \(advice)")
+        throw Failure(
+            .rights,
+            "\(name) has passwords for \(stored.summary), and may change only the first, so the old one would remain. \(advice)"
+        )
     }
 
     private func checkNoRetainedPassword() throws(Failure) {
@@ -123,15 +146,20 @@ struct SingleUserAccount {
         throw Failure(.rights, "\(name) has a retained second password, which would keep working. \(advice)")
     }
 
-    private static let accessDeniedCodes = [ER_DBACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR]
+    private static let accessDeniedCodes = [
+        ER_DBACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR,
+    ]
 
     /// Returns the other accounts with this user name, or nil if the user may not read them. A salted hash cannot be
     /// compared, and counts as a different password.
     private func sameNameAccounts() throws(Failure) -> [SameNameAccount]? {
-        let query = "SELECT host, authentication_string FROM mysql.user WHERE user = \(connection.literal(login.user)) AND host <> ''"
+        let query =
+            "SELECT host, authentication_string FROM mysql.user WHERE user = \(connection.literal(login.user)) AND host <> ''"
         guard let rows = try connection.rows(query, unless: Self.accessDeniedCodes) else { return nil }
         let own = [rows.first { $0[0] == hostPattern }?[1], MySQLConnection.nativeHash(of: login.password)]
-        return rows.filter { $0[0] != hostPattern }.map { (connection.account(login.user, at: $0[0]), $0[1], !$0[1].isEmpty && own.contains($0[1])) }
+        return rows.filter { $0[0] != hostPattern }.map {
+            (connection.account(login.user, at: $0[0]), $0[1], !$0[1].isEmpty && own.contains($0[1]))
+        }
     }
 
     /// MySQL only. Returns nil if the user may not read mysql.user; SHOW CREATE USER does not show a retained password.
@@ -158,15 +186,21 @@ struct SingleUserAccount {
         var unseen = accounts == nil ? ["an account of this name for other hosts"] : []
         if connection.isMariaDB {
             let unknown = try connection.definition(of: "CURRENT_USER()").methods.filter(\.isUnknown).map(\.plugin)
-            if !unknown.isEmpty { notes.append("\(name) also logs in by \(unknown.summary), whose password is not changed") }
+            if !unknown.isEmpty {
+                notes.append("\(name) also logs in by \(unknown.summary), whose password is not changed")
+            }
         } else if try hasRetainedPassword() == nil, try !canDiscardOldPassword() {
             unseen.insert("a retained second password (RETAIN CURRENT PASSWORD)", at: 0)
         }
         if !unseen.isEmpty {
-            notes.append("the user cannot read mysql.user, so it is unknown whether an old password survives as \(unseen.joined(separator: " or "))")
+            notes.append(
+                "the user cannot read mysql.user, so it is unknown whether an old password survives as \(unseen.joined(separator: " or "))"
+            )
         }
         if let accounts, !accounts.isEmpty {
-            notes.append("the password of \(accounts.map(\.account).summary) is not changed, and may be an old one of this secret")
+            notes.append(
+                "the password of \(accounts.map(\.account).summary) is not changed, and may be an old one of this secret"
+            )
         }
         return notes
     }

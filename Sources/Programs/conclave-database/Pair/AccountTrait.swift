@@ -6,11 +6,14 @@ struct AccountTrait {
         let prefix: String
         let suffix: String
 
-        init(_ prefix: String, _ suffix: String = "") { 
-        self.prefix = prefix
-        self.suffix = suffix }
+        init(_ prefix: String, _ suffix: String = "") {
+            self.prefix = prefix
+            self.suffix = suffix
+        }
 
-        func statement(for account: String) -> String { suffix.isEmpty ? "\(prefix) \(account)" : "\(prefix) \(account) \(suffix)" }
+        func statement(for account: String) -> String {
+            suffix.isEmpty ? "\(prefix) \(account)" : "\(prefix) \(account) \(suffix)"
+        }
     }
 
     /// Identifies the trait; unique within an account. It appears in messages, so it never contains a value that could
@@ -25,10 +28,11 @@ struct AccountTrait {
     /// other privileges of the account.
     var hasValue = true
 
-    init(_ subject: String, add: Change?, remove: Change?) { 
-    self.subject = subject
-    self.add = add
-    self.remove = remove }
+    init(_ subject: String, add: Change?, remove: Change?) {
+        self.subject = subject
+        self.add = add
+        self.remove = remove
+    }
 
     /// An ALTER USER option, with the clause that sets it and the clause that restores the default.
     static func option(_ subject: String, _ set: String, default reset: String) -> AccountTrait {

@@ -47,11 +47,15 @@ struct UserComparison {
 
     /// Notes on the traits that a rotation removes from the other user or overwrites.
     var notes: [String] {
-        (extra.isEmpty ? [] : ["the rotation removes from '\(names.other)' what '\(names.current)' lacks: \(extra.summary)"])
-            + (replaced.isEmpty ? [] : ["the rotation gives '\(names.other)' the value that '\(names.current)' has for \(replaced.summary)"])
+        (extra.isEmpty
+            ? [] : ["the rotation removes from '\(names.other)' what '\(names.current)' lacks: \(extra.summary)"])
+            + (replaced.isEmpty
+                ? []
+                : ["the rotation gives '\(names.other)' the value that '\(names.current)' has for \(replaced.summary)"])
     }
 
     private func failure(only user: String, has traits: [AccountTrait]) -> Failure {
-        Failure(.users, "only '\(user)' has \(traits.summary). Make '\(names.current)' and '\(names.other)' alike in that")
+        Failure(
+            .users, "only '\(user)' has \(traits.summary). Make '\(names.current)' and '\(names.other)' alike in that")
     }
 }

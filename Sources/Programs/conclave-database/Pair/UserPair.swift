@@ -41,5 +41,7 @@ extension UserPair {
 
 extension Failure {
     /// Adds the trait that still differs to a refusal from the server.
-    func annotated(_ trait: AccountTrait) -> Failure { stage == .rights ? Failure(.rights, "the two users differ in \(trait.subject), and \(reason)") : self }
+    func annotated(_ trait: AccountTrait) -> Failure {
+        stage == .rights ? Failure(.rights, "the two users differ in \(trait.subject), and \(reason)") : self
+    }
 }

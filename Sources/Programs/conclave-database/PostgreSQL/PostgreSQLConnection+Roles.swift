@@ -15,9 +15,13 @@ extension PostgreSQLConnection {
             WHERE setrole = \(row[0].asLiteral)
             """)
         return PostgreSQLRole(
-            name: name, attributes: zip(["SUPERUSER", "CREATEDB", "CREATEROLE", "BYPASSRLS"], row[1...4]).filter { $1 == "t" }.map(\.0),
-            canLogIn: row[5] == "t", canReplicate: row[6] == "t", connectionLimit: Int(row[7]), validUntil: row[8].isEmpty ? nil : row[8],
-            isExpired: row[9] == "t", settings: settings.map { RoleSetting($0[0], in: $0[1]) }, memberships: try memberships(of: row[0]))
+            name: name,
+            attributes: zip(["SUPERUSER", "CREATEDB", "CREATEROLE", "BYPASSRLS"], row[1...4]).filter { $1 == "t" }.map(
+                \.0),
+            canLogIn: row[5] == "t", canReplicate: row[6] == "t", connectionLimit: Int(row[7]),
+            validUntil: row[8].isEmpty ? nil : row[8],
+            isExpired: row[9] == "t", settings: settings.map { RoleSetting($0[0], in: $0[1]) },
+            memberships: try memberships(of: row[0]))
     }
 
     /// Since PostgreSQL 16, a membership has two more options, and one row per grantor.
@@ -30,14 +34,16 @@ extension PostgreSQLConnection {
         ).map { row in
             let newer = zip(["INHERIT", "SET"], row[2...]).filter { !$1.isEmpty }.map { "\($0) \($1 == "t")" }
             let options = (row[1] == "t" ? ["ADMIN OPTION"] : []) + newer
-            return PostgreSQLRole.Membership(role: row[0], options: options.joined(separator: ", "), allowsSetRole: row[3] != "f")
+            return PostgreSQLRole.Membership(
+                role: row[0], options: options.joined(separator: ", "), allowsSetRole: row[3] != "f")
         }
     }
 
     /// Returns the line numbers of pg_hba.conf rules that name one of the two users and have no equivalent for the
     /// other. Empty if this session may not read the rules.
     func asymmetricHBALines(_ first: String, _ second: String) throws(Failure) -> [String] {
-        let rights = "has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"
+        let rights =
+            "has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')"
         guard try run("SELECT \(rights)") == [["t"]] else { return [] }
         return try run(
             """

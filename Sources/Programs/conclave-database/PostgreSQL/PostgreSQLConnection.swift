@@ -8,15 +8,18 @@ final class PostgreSQLConnection {
 
     init(_ login: Login, authorities: String?) throws(Failure) {
         let settings: KeyValuePairs = [
-            "host": login.host, "port": String(login.port), "user": login.user, "password": login.password, "dbname": login.database ?? "postgres",
-            "sslmode": authorities == nil ? "disable" : "verify-full", "sslrootcert": authorities ?? "", "gssencmode": "disable",
+            "host": login.host, "port": String(login.port), "user": login.user, "password": login.password,
+            "dbname": login.database ?? "postgres",
+            "sslmode": authorities == nil ? "disable" : "verify-full", "sslrootcert": authorities ?? "",
+            "gssencmode": "disable",
             "client_encoding": "UTF8", "application_name": "conclave",
         ]
         let keys = settings.map { strdup($0.key) } + [nil]
         let values = settings.map { strdup($0.value) } + [nil]
         defer { for text in keys + values { free(text) } }
         // expand_dbname is 0, so the database name is never parsed as a connection string.
-        guard let handle = PQconnectStartParams(keys.map { UnsafePointer($0) }, values.map { UnsafePointer($0) }, 0) else {
+        guard let handle = PQconnectStartParams(keys.map { UnsafePointer($0) }, values.map { UnsafePointer($0) }, 0)
+        else {
             throw Failure(.connection, "out of memory")
         }
         self.handle = handle
@@ -53,17 +56,24 @@ final class PostgreSQLConnection {
             defer { PQclear(result) }
             guard PQresultStatus(result) != PGRES_FATAL_ERROR else {
                 // Use only the primary message, since the other fields quote the statement.
-                guard let message = PQresultErrorField(result, Int32(UInt8(ascii: "M"))) else { throw Failure(.connection, lastError) }
-                refusal = Failure(.rights, "the server refuses '\(String(cString: PQuser(handle)))': \(String(cString: message))")
+                guard let message = PQresultErrorField(result, Int32(UInt8(ascii: "M"))) else {
+                    throw Failure(.connection, lastError)
+                }
+                refusal = Failure(
+                    .rights, "the server refuses '\(String(cString: PQuser(handle)))': \(String(cString: message))")
                 continue
             }
-            rows = (0..<PQntuples(result)).map { row in (0..<PQnfields(result)).map { String(cString: PQgetvalue(result, row, $0)) } }
+            rows = (0..<PQntuples(result)).map { row in
+                (0..<PQnfields(result)).map { String(cString: PQgetvalue(result, row, $0)) }
+            }
         }
     }
 
     /// Computes the password verifier on the client, so that no statement contains the plaintext password.
     func verifier(of password: String, for user: String, asMD5: Bool) throws(Failure) -> String {
-        guard let text = PQencryptPasswordConn(handle, password, user, asMD5 ? "md5" : "scram-sha-256") else { throw Failure(.secret, lastError) }
+        guard let text = PQencryptPasswordConn(handle, password, user, asMD5 ? "md5" : "scram-sha-256") else {
+            throw Failure(.secret, lastError)
+        }
         defer { PQfreemem(text) }
         return String(cString: text)
     }
@@ -71,7 +81,10 @@ final class PostgreSQLConnection {
     /// Fails unless the server has asked for the password.
     func confirmPassword(of user: String) throws(Failure) {
         guard PQconnectionUsedPassword(handle) == 1 else {
-            throw Failure(.login, "the server lets '\(user)' in without a password (\"trust\" in pg_hba.conf), so no password can be tested")
+            throw Failure(
+                .login,
+                "the server lets '\(user)' in without a password (\"trust\" in pg_hba.conf), so no password can be tested"
+            )
         }
         try run("SELECT 1")
     }
@@ -85,31 +98,39 @@ final class PostgreSQLConnection {
             case CONNECTION_BAD:
                 // A dropped connection is not a rejected password. These messages come from libpq, which is not
                 // localized here.
-                let hungUp = ["closed the connection", "could not receive", "SSL SYSCALL", "expected authentication"].contains {
-                    lastError.contains($0)
-                }
+                let hungUp = ["closed the connection", "could not receive", "SSL SYSCALL", "expected authentication"]
+                    .contains {
+                        lastError.contains($0)
+                    }
                 var failure = Failure(hungUp ? .connection : stage, lastError)
                 // Poolers and Redshift use other codes for a wrong password, so match the text too.
-                failure.isWrongPassword = failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
+                failure.isWrongPassword =
+                    failure.stage == .login && ["28P01", "authentication failed"].contains { lastError.contains($0) }
                 throw failure
             case CONNECTION_STARTED, CONNECTION_NEEDED: break
             case CONNECTION_AWAITING_RESPONSE, CONNECTION_AUTH_OK: stage = .login
             default: stage = max(stage, .connection)
             }
-            try wait(for: next == PGRES_POLLING_READING ? POLLIN : POLLOUT, until: deadline, in: min(stage, .connection))
+            try wait(
+                for: next == PGRES_POLLING_READING ? POLLIN : POLLOUT, until: deadline, in: min(stage, .connection))
             next = PQconnectPoll(handle)
         }
     }
 
-    private func wait(for event: Int32, until deadline: ContinuousClock.Instant, in stage: Failure.Stage) throws(Failure) {
+    private func wait(for event: Int32, until deadline: ContinuousClock.Instant, in stage: Failure.Stage)
+        throws(Failure)
+    {
         var socket = pollfd(fd: PQsocket(handle), events: Int16(event), revents: 0)
         let left = Int32((deadline - .now) / .milliseconds(1))
-        guard left > 0, poll(&socket, 1, left) > 0 else { throw Failure(stage, "no answer within \(serverTimeoutSeconds) seconds") }
+        guard left > 0, poll(&socket, 1, left) > 0 else {
+            throw Failure(stage, "no answer within \(serverTimeoutSeconds) seconds")
+        }
     }
 
     /// The last error message, without libpq's address prefix and the server's source location.
     private var lastError: String {
-        let text = String(cString: PQerrorMessage(handle)).split(separator: "\n").filter { !$0.hasPrefix("LOCATION:") }.joined(separator: "\n")
+        let text = String(cString: PQerrorMessage(handle)).split(separator: "\n").filter { !$0.hasPrefix("LOCATION:") }
+            .joined(separator: "\n")
         guard text.hasPrefix("connection to server"), let front = text.firstRange(of: " failed: ") else { return text }
         return String(text[front.upperBound...])
     }

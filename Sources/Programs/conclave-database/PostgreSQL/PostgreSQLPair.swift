@@ -14,7 +14,8 @@ struct PostgreSQLPair: UserPair {
         try Self.checkHasAdminOption(other, connection)
         let first = try Self.role(current, connection)
         let second = try Self.role(other, connection)
-        let otherIsOriginal = first.isMember(of: second) || (!second.isMember(of: first) && other.utf8.count < current.utf8.count)
+        let otherIsOriginal =
+            first.isMember(of: second) || (!second.isMember(of: first) && other.utf8.count < current.utf8.count)
         names = UserNames(current: current, other: other, otherIsOriginal: otherIsOriginal)
     }
 
@@ -22,32 +23,43 @@ struct PostgreSQLPair: UserPair {
     /// a difference.
     func prepare(isDryRun: Bool) throws(Failure) -> Notes {
         let (original, clone) = try roles()
-        let actsAsOriginal = clone.isMember(of: original) && [original.name, original.initialRole].contains(clone.initialRole)
+        let actsAsOriginal =
+            clone.isMember(of: original) && [original.name, original.initialRole].contains(clone.initialRole)
         if !actsAsOriginal { try checkObjects(of: clone.name, original: original.name) }
         guard names.otherIsOriginal else {
             if !clone.isMember(of: original) { try grantMembership(clone, to: original) }
             let notes = try align()
             // Otherwise the clone would own the tables that it creates, and the original could not use them after the
             // next rotation.
-            if try roles().clone.initialRole == clone.name { try apply(AccountTrait.Change("ALTER ROLE", "SET role = \(original.name.asLiteral)")) }
+            if try roles().clone.initialRole == clone.name {
+                try apply(AccountTrait.Change("ALTER ROLE", "SET role = \(original.name.asLiteral)"))
+            }
             return notes
         }
         let notes = actsAsOriginal ? [] : ["'\(clone.name)' acts as '\(original.name)' only from its next turn on"]
         // If the clone never received the original's settings, their absence means nothing. They are copied when the
         // clone is next rotated.
-        guard !isDryRun, clone.isBareClone(of: original), original.canLogIn, !original.isExpired else { return try notes + align() }
+        guard !isDryRun, clone.isBareClone(of: original), original.canLogIn, !original.isExpired else {
+            return try notes + align()
+        }
         let extra = try compare().extra
-        return notes + (extra.isEmpty ? [] : ["only '\(original.name)' has \(extra.summary); the next rotation copies that to '\(clone.name)'"])
+        return notes
+            + (extra.isEmpty
+                ? []
+                : ["only '\(original.name)' has \(extra.summary); the next rotation copies that to '\(clone.name)'"])
     }
 
     func compare() throws(Failure) -> UserComparison {
         let (original, clone) = try roles()
         let first = original.traitsAsOriginal
         let second = clone.traits(asCloneOf: original)
-        return UserComparison(names, current: names.otherIsOriginal ? second : first, other: names.otherIsOriginal ? first : second)
+        return UserComparison(
+            names, current: names.otherIsOriginal ? second : first, other: names.otherIsOriginal ? first : second)
     }
 
-    func apply(_ change: AccountTrait.Change) throws(Failure) { try connection.run(change.statement(for: names.other.asIdentifier)) }
+    func apply(_ change: AccountTrait.Change) throws(Failure) {
+        try connection.run(change.statement(for: names.other.asIdentifier))
+    }
 
     private func roles() throws(Failure) -> (original: PostgreSQLRole, clone: PostgreSQLRole) {
         let current = try Self.role(names.current, connection)
@@ -68,8 +80,11 @@ struct PostgreSQLPair: UserPair {
             let advice = "REASSIGN OWNED BY \(clone.asIdentifier) TO \(original.asIdentifier)"
             throw Failure(.users, "'\(clone)' owns \(owned.summary). Run in each database: \(advice)")
         }
-        let granted = names.otherIsOriginal ? try connection.objects(of: clone, beyond: original, includingGrants: true) : []
-        guard granted.isEmpty else { throw Failure(.users, "only '\(clone)' has privileges on \(granted.summary). Grant them to '\(original)'") }
+        let granted =
+            names.otherIsOriginal ? try connection.objects(of: clone, beyond: original, includingGrants: true) : []
+        guard granted.isEmpty else {
+            throw Failure(.users, "only '\(clone)' has privileges on \(granted.summary). Grant them to '\(original)'")
+        }
     }
 
     private static func role(_ name: String, _ connection: PostgreSQLConnection) throws(Failure) -> PostgreSQLRole {
@@ -86,6 +101,9 @@ struct PostgreSQLPair: UserPair {
                 AND current_setting('server_version_num')::int >= 160000 AND NOT pg_has_role(oid, 'MEMBER WITH ADMIN OPTION')
             """)
         guard let administrator = rows.first?.first else { return }
-        throw Failure(.rights, "the administrator may not alter '\(user)'. Run: GRANT \(user.asIdentifier) TO \(administrator) WITH ADMIN OPTION")
+        throw Failure(
+            .rights,
+            "the administrator may not alter '\(user)'. Run: GRANT \(user.asIdentifier) TO \(administrator) WITH ADMIN OPTION"
+        )
     }
 }

@@ -12,7 +12,9 @@ struct PostgreSQLRole {
 
         var trait: AccountTrait {
             let grant = AccountTrait.Change("GRANT \(role.asIdentifier) TO", options.isEmpty ? "" : "WITH \(options)")
-            return AccountTrait("the membership in '\(role)'", add: grant, remove: AccountTrait.Change("REVOKE \(role.asIdentifier) FROM"))
+            return AccountTrait(
+                "the membership in '\(role)'", add: grant,
+                remove: AccountTrait.Change("REVOKE \(role.asIdentifier) FROM"))
         }
     }
 
@@ -28,7 +30,9 @@ struct PostgreSQLRole {
     let settings: [RoleSetting]
     let memberships: [Membership]
 
-    func isMember(of other: PostgreSQLRole) -> Bool { memberships.contains { $0.role == other.name && $0.allowsSetRole } }
+    func isMember(of other: PostgreSQLRole) -> Bool {
+        memberships.contains { $0.role == other.name && $0.allowsSetRole }
+    }
 
     /// The role in which this user's sessions start.
     var initialRole: String { settings.first { $0.isInitialRole && $0.value != "none" }?.value ?? name }
@@ -48,7 +52,9 @@ struct PostgreSQLRole {
         return loginTraits(in: original) + inherited + roleTraits.filter { !known.contains($0.subject) }
     }
 
-    private var roleTraits: [AccountTrait] { attributes.map { .option($0, $0, default: "NO\($0)") } + memberships.map(\.trait) }
+    private var roleTraits: [AccountTrait] {
+        attributes.map { .option($0, $0, default: "NO\($0)") } + memberships.map(\.trait)
+    }
 
     /// Returns the traits that the server takes from the login role. Starting in the original's role is the default for
     /// both users, so it is not a trait.
@@ -57,8 +63,14 @@ struct PostgreSQLRole {
         // Login was disabled deliberately, so a rotation must not change that.
         if !canLogIn { traits.append(.manualOnly("NOLOGIN")) }
         if canReplicate { traits.append(.option("REPLICATION", "REPLICATION", default: "NOREPLICATION")) }
-        if let connectionLimit { traits.append(.option("CONNECTION LIMIT", "CONNECTION LIMIT \(connectionLimit)", default: "CONNECTION LIMIT -1")) }
-        if let validUntil { traits.append(.option("VALID UNTIL", "VALID UNTIL \(validUntil.asLiteral)", default: "VALID UNTIL 'infinity'")) }
+        if let connectionLimit {
+            traits.append(
+                .option("CONNECTION LIMIT", "CONNECTION LIMIT \(connectionLimit)", default: "CONNECTION LIMIT -1"))
+        }
+        if let validUntil {
+            traits.append(
+                .option("VALID UNTIL", "VALID UNTIL \(validUntil.asLiteral)", default: "VALID UNTIL 'infinity'"))
+        }
         return traits
     }
 }

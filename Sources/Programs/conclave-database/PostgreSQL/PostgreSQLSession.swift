@@ -26,7 +26,8 @@ struct PostgreSQLSession: DatabaseSession {
         } catch {
             guard error.isWrongPassword else { throw error }
             try commitOwnPassword(login.password)
-            throw Failure(.login, "a pooler refuses the new password, so the old one is set again. \(Self.poolerAdvice)")
+            throw Failure(
+                .login, "a pooler refuses the new password, so the old one is set again. \(Self.poolerAdvice)")
         }
     }
 
@@ -39,7 +40,9 @@ struct PostgreSQLSession: DatabaseSession {
         } catch {
             guard error.stage == .rights else { throw error }
             try connection.run("ROLLBACK")
-            return ["the role's definition cannot be read, so it is unknown whether its passwords expire: \(error.reason)"]
+            return [
+                "the role's definition cannot be read, so it is unknown whether its passwords expire: \(error.reason)"
+            ]
         }
         try connection.run("ROLLBACK")
         return notes
@@ -55,7 +58,8 @@ struct PostgreSQLSession: DatabaseSession {
     func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes {
         try Self.checkLength(of: other.user)
         try begin()
-        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other.user).prepare(isDryRun: false)
+        let notes = try PostgreSQLPair(connection, current: model.login.user, other: other.user).prepare(
+            isDryRun: false)
         try set(other.password, for: other.user, asMD5: other.wantsMD5)
         let more = try passwordNotes(for: other) + hbaNotes(model.login.user, other.user)
         try connection.run("COMMIT")
@@ -78,7 +82,9 @@ struct PostgreSQLSession: DatabaseSession {
 
     /// The server would silently truncate a longer name, possibly to another user's name.
     private static func checkLength(of user: String) throws(Failure) {
-        guard user.utf8.count <= 63 else { throw Failure(.secret, "the name '\(user)' is longer than the 63 bytes that PostgreSQL keeps") }
+        guard user.utf8.count <= 63 else {
+            throw Failure(.secret, "the name '\(user)' is longer than the 63 bytes that PostgreSQL keeps")
+        }
     }
 
     /// Begins a transaction that overrides defaults set by the user or the database owner. This ensures that none of
@@ -104,16 +110,22 @@ struct PostgreSQLSession: DatabaseSession {
     /// Uses SCRAM unless the secret asks for MD5, regardless of the server's `password_encryption`: every password
     /// method in pg_hba.conf supports SCRAM, but not all support MD5.
     private func set(_ password: String, for user: String, asMD5: Bool) throws(Failure) {
-        try connection.run("ALTER ROLE \(user.asIdentifier) PASSWORD \(connection.verifier(of: password, for: user, asMD5: asMD5).asLiteral)")
+        try connection.run(
+            "ALTER ROLE \(user.asIdentifier) PASSWORD \(connection.verifier(of: password, for: user, asMD5: asMD5).asLiteral)"
+        )
     }
 
     private func passwordNotes(for login: Login) throws(Failure) -> Notes {
         var notes: Notes = []
         if let end = try connection.role(login.user)?.validUntil {
-            notes.append("no password of '\(login.user)' works after \(end) (VALID UNTIL), and a rotation does not move that date")
+            notes.append(
+                "no password of '\(login.user)' works after \(end) (VALID UNTIL), and a rotation does not move that date"
+            )
         }
         if !login.wantsMD5, try connection.run("SHOW password_encryption") == [["md5"]] {
-            notes.append(#"the server prefers MD5, but gets SCRAM; for clients without SCRAM, add "password_encryption": "md5" to the secret"#)
+            notes.append(
+                #"the server prefers MD5, but gets SCRAM; for clients without SCRAM, add "password_encryption": "md5" to the secret"#
+            )
         }
         return notes
     }
@@ -121,16 +133,20 @@ struct PostgreSQLSession: DatabaseSession {
     /// Asymmetric pg_hba.conf rules only produce a note, since a later line may admit the other user too.
     private func hbaNotes(_ current: String, _ other: String) throws(Failure) -> Notes {
         let lines = try connection.asymmetricHBALines(current, other)
-        return lines.isEmpty ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.summary)"]
+        return lines.isEmpty
+            ? [] : ["pg_hba.conf names only one of '\(current)' and '\(other)' in line \(lines.summary)"]
     }
 
     // MARK: Poolers
 
-    private static let poolerAdvice = "The pooler must ask the database for passwords (PgBouncer: auth_query, and the user not in auth_file)"
+    private static let poolerAdvice =
+        "The pooler must ask the database for passwords (PgBouncer: auth_query, and the user not in auth_file)"
 
     private func isBehindPooler() throws(Failure) -> Bool {
         try connection.run("SELECT pg_catalog.pg_backend_pid()") != [[String(connection.backendPID)]]
     }
 
-    private func poolerNotes() throws(Failure) -> Notes { try isBehindPooler() ? ["a pooler answers. \(Self.poolerAdvice)"] : [] }
+    private func poolerNotes() throws(Failure) -> Notes {
+        try isBehindPooler() ? ["a pooler answers. \(Self.poolerAdvice)"] : []
+    }
 }

@@ -7,7 +7,8 @@ extension String {
     var asLiteral: String { (unicodeScalars.contains("\\") ? "E" : "") + "'\(doubling("'\\"))'" }
 
     private func doubling(_ special: String) -> String {
-        String(String.UnicodeScalarView(unicodeScalars.flatMap { special.unicodeScalars.contains($0) ? [$0, $0] : [$0] }))
+        String(
+            String.UnicodeScalarView(unicodeScalars.flatMap { special.unicodeScalars.contains($0) ? [$0, $0] : [$0] }))
     }
 
     /// Parses the server's text form of an array, such as `{a,"b \"c\""}`.

@@ -2,7 +2,9 @@
 struct RoleSetting {
     /// List-valued settings, whose elements are quoted individually. The catalog does not identify them, so pg_dump
     /// hard-codes a list too.
-    private static let listSettings = ["search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries"]
+    private static let listSettings = [
+        "search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries",
+    ]
 
     let name: String
     let value: String
@@ -20,10 +22,13 @@ struct RoleSetting {
     var isInitialRole: Bool { name == "role" && database.isEmpty }
 
     var trait: AccountTrait {
-        let values = Self.listSettings.contains(name) ? value.names(separatedBy: ",", folding: !name.hasSuffix("libraries")) : [value]
+        let values =
+            Self.listSettings.contains(name)
+            ? value.names(separatedBy: ",", folding: !name.hasSuffix("libraries")) : [value]
         let scope = database.isEmpty ? "" : "IN DATABASE \(database.asIdentifier) "
         return .option(
             "the setting \(name)\(database.isEmpty ? "" : " in the database '\(database)'")",
-            "\(scope)SET \(name.asIdentifier) TO \(values.map(\.asLiteral).joined(separator: ", "))", default: "\(scope)RESET \(name.asIdentifier)")
+            "\(scope)SET \(name.asIdentifier) TO \(values.map(\.asLiteral).joined(separator: ", "))",
+            default: "\(scope)RESET \(name.asIdentifier)")
     }
 }

@@ -2,7 +2,8 @@
 /// I/O.
 struct RedshiftObject {
     private static let privileges: [Character: String] = [
-        "r": "SELECT", "a": "INSERT", "w": "UPDATE", "d": "DELETE", "x": "REFERENCES", "X": "EXECUTE", "U": "USAGE", "C": "CREATE", "T": "TEMPORARY",
+        "r": "SELECT", "a": "INSERT", "w": "UPDATE", "d": "DELETE", "x": "REFERENCES", "X": "EXECUTE", "U": "USAGE",
+        "C": "CREATE", "T": "TEMPORARY",
         "D": "DROP", "P": "TRUNCATE", "A": "ALTER",
     ]
     /// The ACL letters of RULE and TRIGGER. ALL includes them, but Redshift has neither rules nor triggers.
@@ -19,18 +20,28 @@ struct RedshiftObject {
     func traits(of user: String) -> [AccountTrait] {
         // No grant gives another user all of an owner's rights.
         guard owner != user else { return [.manualOnly("the ownership of \(name)")] }
-        let entries = accessList.arrayElements.map { $0.names(separatedBy: "=/") }.filter { $0.count == 3 && $0[0] == user }
+        let entries = accessList.arrayElements.map { $0.names(separatedBy: "=/") }.filter {
+            $0.count == 3 && $0[0] == user
+        }
         let letters = Array(entries.map { $0[1] }.joined())
         let grantable = Set(zip(letters, letters.dropFirst()).filter { $1 == "*" }.map(\.0))
         return Set(letters).subtracting(Self.ignoredLetters + "*").sorted().flatMap { letter -> [AccountTrait] in
             let scope = prefix.isEmpty ? name : "\(name) (\(prefix.dropLast()))"
-            guard let privilege = Self.privileges[letter] else { return [.manualOnly("the privilege '\(letter)' on \(scope)")] }
+            guard let privilege = Self.privileges[letter] else {
+                return [.manualOnly("the privilege '\(letter)' on \(scope)")]
+            }
             let grant = "\(prefix)GRANT \(privilege) ON \(name) TO"
             let target = "\(privilege) ON \(name) FROM"
-            let plain = AccountTrait("\(privilege) ON \(scope)", add: AccountTrait.Change(grant), remove: AccountTrait.Change("\(prefix)REVOKE \(target)"))
+            let plain = AccountTrait(
+                "\(privilege) ON \(scope)", add: AccountTrait.Change(grant),
+                remove: AccountTrait.Change("\(prefix)REVOKE \(target)"))
             guard grantable.contains(letter) else { return [plain] }
             let remove = AccountTrait.Change("\(prefix)REVOKE GRANT OPTION FOR \(target)")
-            return [AccountTrait("GRANT OPTION FOR \(plain.subject)", add: AccountTrait.Change(grant, "WITH GRANT OPTION"), remove: remove), plain]
+            return [
+                AccountTrait(
+                    "GRANT OPTION FOR \(plain.subject)", add: AccountTrait.Change(grant, "WITH GRANT OPTION"),
+                    remove: remove), plain,
+            ]
         }
     }
 }

@@ -35,7 +35,8 @@ struct RedshiftSession: DatabaseSession {
         try prepare(other, password: PostgreSQLSession.dryRunPassword, like: model.user, ending: "ROLLBACK")
     }
 
-    private func prepare(_ other: String, password: String, like model: String, ending: String) throws(Failure) -> Notes {
+    private func prepare(_ other: String, password: String, like model: String, ending: String) throws(Failure) -> Notes
+    {
         let clause = try clause(password, for: other)
         // Prevent user-defined functions from running in the administrator's session.
         try connection.run("SET search_path TO pg_catalog")
@@ -55,7 +56,9 @@ struct RedshiftSession: DatabaseSession {
     }
 
     private func expiryNotes(for user: String) throws(Failure) -> Notes {
-        try connection.run("SELECT valuntil FROM pg_user WHERE usename = \(user.asLiteral)").joined().filter { !["", "infinity"].contains($0) }
-            .map { "no password of '\(user)' works after \($0) (VALID UNTIL), and a rotation does not move that date" }
+        try connection.run("SELECT valuntil FROM pg_user WHERE usename = \(user.asLiteral)").joined().filter {
+            !["", "infinity"].contains($0)
+        }
+        .map { "no password of '\(user)' works after \($0) (VALID UNTIL), and a rotation does not move that date" }
     }
 }

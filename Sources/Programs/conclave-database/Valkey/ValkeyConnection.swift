@@ -16,7 +16,9 @@ final class ValkeyConnection {
         /// Looks up a value in a list of alternating names and values.
         subscript(name: String) -> Reply? {
             guard let elements else { return nil }
-            return stride(from: 1, to: elements.count, by: 2).first { elements[$0 - 1].text == name }.map { elements[$0] }
+            return stride(from: 1, to: elements.count, by: 2).first { elements[$0 - 1].text == name }.map {
+                elements[$0]
+            }
         }
     }
 
@@ -28,7 +30,8 @@ final class ValkeyConnection {
     /// Connects and authenticates. `label` identifies the login in error messages.
     static func open(_ login: Login, as label: String) throws(Failure) -> ValkeyConnection {
         do throws(Failure) {
-            let isPlain = login.encryption == .verifiedOrPlain ? try answersWithoutTLS(login) : login.encryption == .plain
+            let isPlain =
+                login.encryption == .verifiedOrPlain ? try answersWithoutTLS(login) : login.encryption == .plain
             let connection = try ValkeyConnection(login, isPlain: isPlain)
             try connection.authenticate()
             return connection
@@ -56,9 +59,13 @@ final class ValkeyConnection {
     /// the password.
     private func authenticate() throws(Failure) {
         guard case .refusal(let message) = try exchange(["AUTH", login.user, login.password]) else { return }
-        if message.hasPrefix("WRONGPASS") { throw Failure(.login, "the password is wrong, or '\(login.user)' is off or does not exist") }
+        if message.hasPrefix("WRONGPASS") {
+            throw Failure(.login, "the password is wrong, or '\(login.user)' is off or does not exist")
+        }
         if message.hasPrefix("DENIED") { throw Failure(.connection, "the server is in protected mode") }
-        if message.hasPrefix("ERR max number of clients") { throw Failure(.connection, "the server has too many clients") }
+        if message.hasPrefix("ERR max number of clients") {
+            throw Failure(.connection, "the server has too many clients")
+        }
         throw Failure(.login, "the server refuses AUTH with a user's name, which takes Valkey, or Redis 6 or later")
     }
 
@@ -102,7 +109,9 @@ final class ValkeyConnection {
     private func readLine() throws(Failure) -> ArraySlice<UInt8> {
         var searched = 0
         while true {
-            if let end = unread.dropFirst(searched).firstIndex(of: UInt8(ascii: "\n")) { return try take(end + 1 - unread.startIndex).dropLast(2) }
+            if let end = unread.dropFirst(searched).firstIndex(of: UInt8(ascii: "\n")) {
+                return try take(end + 1 - unread.startIndex).dropLast(2)
+            }
             searched = unread.count
             try receive()
         }
@@ -117,7 +126,9 @@ final class ValkeyConnection {
     private func receive() throws(Failure) {
         let chunk = try stream.read()
         bytesLeft -= chunk.count
-        guard bytesLeft >= 0 else { throw Failure(.connection, "the answer is longer than \(Self.replyBytesMax >> 20) MiB") }
+        guard bytesLeft >= 0 else {
+            throw Failure(.connection, "the answer is longer than \(Self.replyBytesMax >> 20) MiB")
+        }
         unread += chunk
     }
 }

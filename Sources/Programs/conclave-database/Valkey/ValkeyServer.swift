@@ -31,8 +31,10 @@ struct ValkeyServer {
             // CONFIG REWRITE is opt-in: it would duplicate a user defined in an included file, and the server would
             // then fail to start.
             let other =
-                information["config_file"] == nil ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
-            throw Failure(.secret, "\(name) would forget a new password at its next restart; give it an aclfile\(other)")
+                information["config_file"] == nil
+                ? "" : ", or allow CONFIG REWRITE with \"rewriteconfig\": true in the administrator's secret"
+            throw Failure(
+                .secret, "\(name) would forget a new password at its next restart; give it an aclfile\(other)")
         }
         self.connection = connection
         self.information = information
@@ -59,10 +61,14 @@ struct ValkeyServer {
     func hashes(of user: String) throws(Failure) -> Set<String> {
         let definition = try connection.run("ACL", "GETUSER", [user])
         if case .null = definition { throw Failure(.login, "\(name) has no user '\(user)'") }
-        guard let flags = definition["flags"]?.elements?.compactMap(\.text), let hashes = definition["passwords"]?.elements?.compactMap(\.text) else {
+        guard let flags = definition["flags"]?.elements?.compactMap(\.text),
+            let hashes = definition["passwords"]?.elements?.compactMap(\.text)
+        else {
             throw Failure(.rights, "\(name) does not show the passwords of '\(user)'")
         }
-        guard !flags.contains("nopass") else { throw Failure(.login, "'\(user)' has nopass at \(name), so every password logs in") }
+        guard !flags.contains("nopass") else {
+            throw Failure(.login, "'\(user)' has nopass at \(name), so every password logs in")
+        }
         guard flags.contains("on") else { throw Failure(.login, "'\(user)' is off at \(name)") }
         return Set(hashes)
     }
@@ -71,13 +77,21 @@ struct ValkeyServer {
     /// rotation would lock them out.
     func confirmNoServerLogsIn(as user: String) throws(Failure) {
         let replicationUser = try Self.setting("masteruser", connection)
-        if (replicationUser.isEmpty ? "default" : replicationUser) == user, try !Self.setting("masterauth", connection).isEmpty {
-            throw Failure(.secret, "\(name) replicates as '\(user)' with the password in masterauth; give replication a user of its own (masteruser)")
+        if (replicationUser.isEmpty ? "default" : replicationUser) == user,
+            try !Self.setting("masterauth", connection).isEmpty
+        {
+            throw Failure(
+                .secret,
+                "\(name) replicates as '\(user)' with the password in masterauth; give replication a user of its own (masteruser)"
+            )
         }
         for client in (try connection.run("CLIENT", "LIST", ["TYPE", "pubsub"]).text ?? "").split(separator: "\n") {
             let fields = client.split(separator: " ")
-            guard fields.contains("user=\(user)"), fields.contains(where: { $0.hasPrefix("name=sentinel-") }) else { continue }
-            throw Failure(.secret, "a Sentinel logs in to \(name) as '\(user)'; give it a user of its own (sentinel auth-user)")
+            guard fields.contains("user=\(user)"), fields.contains(where: { $0.hasPrefix("name=sentinel-") }) else {
+                continue
+            }
+            throw Failure(
+                .secret, "a Sentinel logs in to \(name) as '\(user)'; give it a user of its own (sentinel auth-user)")
         }
     }
 
@@ -97,7 +111,9 @@ struct ValkeyServer {
         guard information["redis_version"]?.hasPrefix("6.") != true else { return false }
         for words in [["ACL", "SETUSER", user], [saveCommand.command, saveCommand.subcommand]] {
             let verdict = try connection.run("ACL", "DRYRUN", [login.user] + words).text ?? ""
-            guard verdict == "OK" else { throw Failure(.rights, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)") }
+            guard verdict == "OK" else {
+                throw Failure(.rights, "\(name) would refuse '\(login.user)' \(words[0]) \(words[1]): \(verdict)")
+            }
         }
         return true
     }
@@ -110,8 +126,12 @@ struct ValkeyServer {
         let advice = "users are not replicated, so name every server in \"servers\" of the administrator's secret"
         var seen: [String: String] = [:]
         for server in servers {
-            guard let id = server.information["run_id"] else { throw Failure(.rights, "\(server.name) does not show its run_id") }
-            if let other = seen.updateValue(server.name, forKey: id) { throw Failure(.secret, "\(other) and \(server.name) are the same server") }
+            guard let id = server.information["run_id"] else {
+                throw Failure(.rights, "\(server.name) does not show its run_id")
+            }
+            if let other = seen.updateValue(server.name, forKey: id) {
+                throw Failure(.secret, "\(other) and \(server.name) are the same server")
+            }
         }
         // A primary and all its replicas, including chained ones, share one replication ID.
         for server in servers {
@@ -119,19 +139,26 @@ struct ValkeyServer {
             let primaries = group.count { $0.information["role"] == "master" }
             guard primaries > 0 else {
                 let primary = "\(server.information["master_host"] ?? ""):\(server.information["master_port"] ?? "")"
-                throw Failure(.secret, "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(advice)")
+                throw Failure(
+                    .secret,
+                    "\(server.name) is a replica of \(primary), which is not named or not copied yet; \(advice)")
             }
             let connected = group.reduce(0) { $0 + Int(UInt16($1.information["connected_slaves"] ?? "") ?? 0) }
             let named = group.count { $0.information["master_link_status"] == "up" }
             guard named >= connected else {
-                throw Failure(.secret, "\(server.name) has replicas that are not named or not in sync yet (\(connected - named)); \(advice)")
+                throw Failure(
+                    .secret,
+                    "\(server.name) has replicas that are not named or not in sync yet (\(connected - named)); \(advice)"
+                )
             }
         }
         var nodes: [(id: Substring, address: Substring, isItself: Bool)] = []
         for server in servers where server.information["cluster_enabled"] == "1" {
             for line in (try server.connection.run("CLUSTER", "NODES").text ?? "").split(separator: "\n") {
                 let fields = line.split(separator: " ")
-                guard fields.count > 2 else { throw Failure(.rights, "\(server.name) does not show the nodes of its cluster") }
+                guard fields.count > 2 else {
+                    throw Failure(.rights, "\(server.name) does not show the nodes of its cluster")
+                }
                 // Skip the stale entry of a replaced node, which no client can reach.
                 guard !fields[2].split(separator: ",").contains("noaddr") else { continue }
                 nodes.append((fields[0], fields[1].prefix { $0 != "@" }, fields[2].contains("myself")))

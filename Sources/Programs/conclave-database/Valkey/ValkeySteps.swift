@@ -36,8 +36,12 @@ struct ValkeySteps {
         let pending = try pending()
         let wanted = Set([current, pending].map { ValkeyServer.hash($0.password) })
         for (server, hashes) in try inspect() {
-            guard hashes == wanted else { throw Failure(.login, "the passwords of '\(current.user)' at \(server.name) have changed since setSecret") }
-            _ = try ValkeyConnection.open(try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
+            guard hashes == wanted else {
+                throw Failure(
+                    .login, "the passwords of '\(current.user)' at \(server.name) have changed since setSecret")
+            }
+            _ = try ValkeyConnection.open(
+                try Self.redirectedLogin(request.pending, to: server.name, named: "AWSPENDING"), as: "AWSPENDING")
         }
         return "The new password works."
     }
@@ -68,7 +72,8 @@ struct ValkeySteps {
         let canRewrite = try canRewriteConfiguration()
         var servers: [ValkeyServer] = []
         for login in try administratorLogins() {
-            let connection = try ValkeyConnection.open(login, as: request.administrator == nil ? "AWSCURRENT" : "the administrator")
+            let connection = try ValkeyConnection.open(
+                login, as: request.administrator == nil ? "AWSCURRENT" : "the administrator")
             servers.append(try ValkeyServer(connection, canRewriteConfiguration: canRewrite))
         }
         try ValkeyServer.checkAllServersListed(servers)
@@ -107,7 +112,9 @@ struct ValkeySteps {
 
     private func pending() throws(Failure) -> Login {
         let pending = try loginOnSameServer(request.pending, named: "AWSPENDING")
-        guard pending.hasUser(current.user) else { throw Failure(.secret, "AWSPENDING names another user than '\(current.user)'") }
+        guard pending.hasUser(current.user) else {
+            throw Failure(.secret, "AWSPENDING names another user than '\(current.user)'")
+        }
         return pending
     }
 
@@ -118,14 +125,18 @@ struct ValkeySteps {
         var logins = [try loginOnSameServer(value, named: name)]
         if request.administrator != nil {
             guard !logins[0].hasUser(current.user) else {
-                throw Failure(.secret, "the administrator is the user itself, and would lose its password; leave \"masterarn\" out")
+                throw Failure(
+                    .secret,
+                    "the administrator is the user itself, and would lose its password; leave \"masterarn\" out")
             }
             for member in ["servers", "rewriteconfig"] where request.current.members[member] != nil {
                 throw Failure(.secret, "\"\(member)\" belongs in \(name)")
             }
         }
         guard let member = value.members["servers"] else { return logins }
-        guard case .text(let list) = member else { throw Failure(.secret, "\"servers\" in \(name) must be text, like \"a:6379,b:6379\"") }
+        guard case .text(let list) = member else {
+            throw Failure(.secret, "\"servers\" in \(name) must be text, like \"a:6379,b:6379\"")
+        }
         for address in list.split(whereSeparator: { $0 == "," || $0.isWhitespace }) {
             let login = try Self.redirectedLogin(value, to: String(address), named: name)
             if !logins.contains(where: { $0.server.lowercased() == login.server.lowercased() }) { logins.append(login) }
@@ -156,8 +167,11 @@ struct ValkeySteps {
     }
 
     /// Returns the login for `value` redirected to `HOST:PORT`, subject to the usual host and TLS rules.
-    private static func redirectedLogin(_ value: DatabaseSecret?, to address: String, named name: String) throws(Failure) -> Login {
-        guard let colon = address.lastIndex(of: ":"), address.hasPrefix("[") || address.firstIndex(of: ":") == colon else {
+    private static func redirectedLogin(_ value: DatabaseSecret?, to address: String, named name: String)
+        throws(Failure) -> Login
+    {
+        guard let colon = address.lastIndex(of: ":"), address.hasPrefix("[") || address.firstIndex(of: ":") == colon
+        else {
             throw Failure(.secret, "each of \"servers\" in \(name) must be HOST:PORT or [ADDRESS]:PORT")
         }
         var members = value?.members ?? [:]

@@ -24,7 +24,11 @@ final class ValkeyStream {
         while !rest.isEmpty {
             errno = 0
             let count = rest.withUnsafeBytes { rest in
-                if let tls { Int(SSL_write(tls, rest.baseAddress, Int32(rest.count))) } else { send(socket, rest.baseAddress, rest.count, 0) }
+                if let tls {
+                    Int(SSL_write(tls, rest.baseAddress, Int32(rest.count)))
+                } else {
+                    send(socket, rest.baseAddress, rest.count, 0)
+                }
             }
             guard count > 0 else {
                 // If the server rejected the handshake, reading surfaces its TLS alert.
@@ -39,7 +43,10 @@ final class ValkeyStream {
     func read() throws(Failure) -> ArraySlice<UInt8> {
         var buffer = [UInt8](repeating: 0, count: 16_384)
         errno = 0
-        let count = if let tls { Int(SSL_read(tls, &buffer, Int32(buffer.count))) } else { recv(socket, &buffer, buffer.count, 0) }
+        let count =
+            if let tls { Int(SSL_read(tls, &buffer, Int32(buffer.count))) } else {
+                recv(socket, &buffer, buffer.count, 0)
+            }
         guard count > 0 else { throw lastIOFailure }
         return buffer[..<count]
     }
@@ -49,17 +56,23 @@ final class ValkeyStream {
         let isTimeout = errno == EAGAIN
         if let reason = ERR_reason_error_string(ERR_get_error()) {
             let message = String(cString: reason)
-            let advice = message.contains("certificate required") ? "; the function has no client certificate, so set tls-auth-clients to optional" : ""
+            let advice =
+                message.contains("certificate required")
+                ? "; the function has no client certificate, so set tls-auth-clients to optional" : ""
             ERR_clear_error()
             return Failure(.connection, "TLS: \(message)\(advice)")
         }
-        return Failure(.connection, isTimeout ? "no answer within \(serverTimeoutSeconds) seconds" : "the server has closed the connection")
+        return Failure(
+            .connection,
+            isTimeout ? "no answer within \(serverTimeoutSeconds) seconds" : "the server has closed the connection")
     }
 
     private func beginTLS(_ host: String, _ authorities: String) throws(Failure) {
         guard let context = SSL_CTX_new(TLS_client_method()) else { throw Failure(.connection, "out of memory") }
         defer { SSL_CTX_free(context) }
-        guard shim_ctx_set_versions(context, TLS1_2_VERSION, TLS1_3_VERSION) == 1, SSL_CTX_load_verify_file(context, authorities) == 1 else {
+        guard shim_ctx_set_versions(context, TLS1_2_VERSION, TLS1_3_VERSION) == 1,
+            SSL_CTX_load_verify_file(context, authorities) == 1
+        else {
             throw Failure(.connection, "the runner has no certificate authorities; give it a --trust-file")
         }
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nil)
@@ -68,14 +81,18 @@ final class ValkeyStream {
         X509_VERIFY_PARAM_set_flags(SSL_get0_param(tls), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         SSL_set_hostflags(tls, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS))
         // An IP address is never sent as the SNI name (RFC 6066 section 3).
-        guard X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls), host) == 1 || SSL_set1_host(tls, host) == 1 && shim_set_server_name(tls, host) == 1
+        guard
+            X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls), host) == 1
+                || SSL_set1_host(tls, host) == 1 && shim_set_server_name(tls, host) == 1
         else { throw Failure(.connection, "TLS does not take the host's name") }
         ERR_clear_error()
         errno = 0
         guard SSL_connect(tls) != 1 else { return }
         let cause = lastIOFailure.reason
         let verdict = SSL_get_verify_result(tls)
-        guard verdict != X509_V_OK else { throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS") }
+        guard verdict != X509_V_OK else {
+            throw Failure(.connection, "\(cause). Is this the server's tls-port? \"ssl\": false does without TLS")
+        }
         throw Failure(
             .connection,
             "TLS: \(String(cString: X509_verify_cert_error_string(verdict))). The certificate must name the host, and its authority be in the "
@@ -95,11 +112,16 @@ final class ValkeyStream {
             let socket = Glibc.socket(entry.ai_family, entry.ai_socktype, entry.ai_protocol)
             // On Linux the send timeout also applies to connect(2).
             var timeout = timeval(tv_sec: serverTimeoutSeconds, tv_usec: 0)
-            for limit in [SO_RCVTIMEO, SO_SNDTIMEO] { setsockopt(socket, SOL_SOCKET, limit, &timeout, socklen_t(MemoryLayout<timeval>.size)) }
+            for limit in [SO_RCVTIMEO, SO_SNDTIMEO] {
+                setsockopt(socket, SOL_SOCKET, limit, &timeout, socklen_t(MemoryLayout<timeval>.size))
+            }
             if Glibc.connect(socket, entry.ai_addr, entry.ai_addrlen) == 0 { return socket }
             cause = errno
             close(socket)
         }
-        throw Failure(.network, cause == EINPROGRESS ? "no answer within \(serverTimeoutSeconds) seconds" : String(cString: strerror(cause)))
+        throw Failure(
+            .network,
+            cause == EINPROGRESS ? "no answer within \(serverTimeoutSeconds) seconds" : String(cString: strerror(cause))
+        )
     }
 }

@@ -18,7 +18,8 @@ struct ServeSettings: Sendable {
     /// `listen`: address and port of the AWS API, over TLS. Port 0 lets the system choose.
     var host = "127.0.0.1"
     var port = 8443
-    /// `peer-listen`: address and port for the other nodes of the cluster, over mutual TLS. Port 0 lets the system choose.
+    /// `peer-listen`: address and port for the other nodes of the cluster, over mutual TLS. Port 0 lets the system
+    /// choose.
     var peerHost = "127.0.0.1"
     var peerPort = 8444
     /// `peer-advertise`: the `host:port` that other nodes connect to. Default: the `peer-listen` address.
@@ -43,10 +44,11 @@ struct ServeSettings: Sendable {
     /// `tls-names`: comma-separated DNS names and IP addresses for the API certificate, in addition to those stored in
     /// the data directory.
     var tlsNames: [String] = []
-    /// `seal-key-file`: the 32-byte key that opens the root key. Default: `seal.key` in the data directory, or else systemd's
-    /// credential of that name.
+    /// `seal-key-file`: the 32-byte key that opens the root key. Default: `seal.key` in the data directory, or else
+    /// systemd's credential of that name.
     var sealKeyFile: String
-    /// `tls-certificate-file`, `tls-key-file`: PEM files of a certificate of your own; without them the node's own CA issues one.
+    /// `tls-certificate-file`, `tls-key-file`: PEM files of a certificate of your own; without them the node's own CA
+    /// issues one.
     var certificateFiles: (certificate: String, key: String)?
     /// `event-loops`: threads that serve connections, 1 to 256. Default: the number of cores.
     var eventLoopCount: Int
@@ -54,7 +56,8 @@ struct ServeSettings: Sendable {
     var connectionsMax = 10_000
     /// `watchers-max`: maximum connections that wait for changes, in addition to `connections-max`. Default 20,000.
     var watchersMax = 20_000
-    /// `requests-per-second-max`: requests that each user or role may make at this node in a second; 0 for no limit. Default 10,000.
+    /// `requests-per-second-max`: requests that each user or role may make at this node in a second; 0 for no limit.
+    /// Default 10,000.
     var requestsPerSecondMax = 10_000
     /// `short-schedules`: whether rotation schedules may be given in seconds. Default false.
     var takesShortSchedules = false
@@ -76,18 +79,24 @@ struct ServeSettings: Sendable {
     /// - Throws: ``CommandFailure`` for a missing or unusable setting.
     init(_ source: SettingsSource) throws(CommandFailure) {
         guard let dataDirectory = try source.read("data-dir", SettingParser.path) else {
-            throw CommandFailure(description: "no data directory: give --data-dir, or CONCLAVE_DATA_DIR, or data-dir in the configuration file")
+            throw CommandFailure(
+                description:
+                    "no data directory: give --data-dir, or CONCLAVE_DATA_DIR, or data-dir in the configuration file")
         }
         self.dataDirectory = dataDirectory
-        sealKeyFile = try source.read("seal-key-file", SettingParser.path) ?? DataDirectory(path: dataDirectory).defaultSealKeyFile
+        sealKeyFile =
+            try source.read("seal-key-file", SettingParser.path)
+            ?? DataDirectory(path: dataDirectory).defaultSealKeyFile
         if let listener = try source.read("listen", SettingParser.listener) { (host, port) = listener }
         if let listener = try source.read("peer-listen", SettingParser.listener) { (peerHost, peerPort) = listener }
         peerAdvertise = try source.read("peer-advertise", SettingParser.address)
         apiAdvertise = try source.read("api-advertise", SettingParser.address)
         opsAddress = try source.read("ops-listen", SettingParser.listener)
-        if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost), let given = source.rawSetting("peer-listen") {
+        if peerAdvertise == nil, SettingParser.isWildcardAddress(peerHost), let given = source.rawSetting("peer-listen")
+        {
             throw CommandFailure(
-                description: "'\(given.text)' (\(given.origin)) stands for every address of this machine, which no other node can dial; "
+                description:
+                    "'\(given.text)' (\(given.origin)) stands for every address of this machine, which no other node can dial; "
                     + "say with peer-advertise (HOST:PORT) where the others reach this one")
         }
         joinAddresses = try source.readList("join", SettingParser.address)
@@ -95,28 +104,47 @@ struct ServeSettings: Sendable {
         joinIdentityFile = try source.read("join-identity-file", SettingParser.path)
         joinAuthorityFile = try source.read("join-authority-file", SettingParser.path)
         tlsNames = try source.readList("tls-names", SettingParser.certificateName)
-        switch (try source.read("tls-certificate-file", SettingParser.path), try source.read("tls-key-file", SettingParser.path)) {
+        switch (
+            try source.read("tls-certificate-file", SettingParser.path),
+            try source.read("tls-key-file", SettingParser.path)
+        ) {
         case (let certificate?, let key?): certificateFiles = (certificate, key)
         case (nil, nil): certificateFiles = nil
-        default: throw CommandFailure(description: "tls-certificate-file and tls-key-file belong together: give both or neither")
+        default:
+            throw CommandFailure(
+                description: "tls-certificate-file and tls-key-file belong together: give both or neither")
         }
-        eventLoopCount = try source.read("event-loops", SettingParser.number(in: 1...256)) ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
-        if let number = try source.read("connections-max", SettingParser.number(in: 1...1_000_000)) { connectionsMax = number }
-        if let number = try source.read("watchers-max", SettingParser.number(in: 1...1_000_000)) { watchersMax = number }
-        if let number = try source.read("requests-per-second-max", SettingParser.number(in: 0...1_000_000_000)) { requestsPerSecondMax = number }
+        eventLoopCount =
+            try source.read("event-loops", SettingParser.number(in: 1...256))
+            ?? max(1, sysconf(CInt(_SC_NPROCESSORS_ONLN)))
+        if let number = try source.read("connections-max", SettingParser.number(in: 1...1_000_000)) {
+            connectionsMax = number
+        }
+        if let number = try source.read("watchers-max", SettingParser.number(in: 1...1_000_000)) {
+            watchersMax = number
+        }
+        if let number = try source.read("requests-per-second-max", SettingParser.number(in: 0...1_000_000_000)) {
+            requestsPerSecondMax = number
+        }
         takesShortSchedules = try source.read("short-schedules", SettingParser.flag) ?? false
-        if let number = try source.read("reserve-free-bytes", SettingParser.number(in: 0...(1 << 50))) { reserveFreeByteCount = number }
-        if let number = try source.read("shutdown-grace-seconds", SettingParser.number(in: 0...3_600)) { shutdownGraceSeconds = number }
+        if let number = try source.read("reserve-free-bytes", SettingParser.number(in: 0...(1 << 50))) {
+            reserveFreeByteCount = number
+        }
+        if let number = try source.read("shutdown-grace-seconds", SettingParser.number(in: 0...3_600)) {
+            shutdownGraceSeconds = number
+        }
         if let level = try source.read("log-level", SettingParser.logLevel) { logLevel = level }
         audit = try AuditSettings(source)
         auditRetention = try Retention(source)
-        backups = try BackupSettings(source, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
+        backups = try BackupSettings(
+            source, dataDirectory: dataDirectory, sealKeyFile: sealKeyFile, reserveFreeByteCount: reserveFreeByteCount)
     }
 
     /// Returns the API address to advertise, given the port that the API actually listens on.
     func apiAddress(port: Int) -> NodeAddress? {
         if let apiAdvertise { return apiAdvertise }
-        return NodeAddress(host: SettingParser.isWildcardAddress(host) ? peerAdvertise?.host ?? peerHost : host, port: UInt16(port))
+        return NodeAddress(
+            host: SettingParser.isWildcardAddress(host) ? peerAdvertise?.host ?? peerHost : host, port: UInt16(port))
     }
 
     /// The names by which clients may reach this node, in addition to those stored in the data directory. Each appears

@@ -27,9 +27,10 @@ package struct ParameterModel: Model {
         let value: UInt64
         let version: UInt64
 
-        package init(value: UInt64, version: UInt64) { 
-        self.value = value
-        self.version = version }
+        package init(value: UInt64, version: UInt64) {
+            self.value = value
+            self.version = version
+        }
 
         package var description: String { self == .absent ? "absent" : "value \(value), version \(version)" }
     }
@@ -43,7 +44,8 @@ package struct ParameterModel: Model {
             switch input {
             case .get: (state, .read(state))
             case .create where state != .absent: (state, .refused)
-            case .create(let value), .put(let value): (State(value: value, version: state.version + 1), .written(version: state.version + 1))
+            case .create(let value), .put(let value):
+                (State(value: value, version: state.version + 1), .written(version: state.version + 1))
             case .delete: (.absent, state == .absent ? .refused : .deleted)
             }
         return output == nil || output == expected ? next : nil

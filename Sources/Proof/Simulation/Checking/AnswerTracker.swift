@@ -15,18 +15,26 @@ struct AnswerTracker {
     private var answers: [ProposalID: Result<CommandReply, ProposalFailure>] = [:]
 
     /// Records the first time that any node applies the entry at `index`, which holds this proposal.
-    mutating func applied(_ id: ProposalID, at index: LogIndex, _ reply: CommandReply, isRepeated: Bool) throws(BrokenRule) {
+    mutating func applied(_ id: ProposalID, at index: LogIndex, _ reply: CommandReply, isRepeated: Bool)
+        throws(BrokenRule)
+    {
         guard !isRepeated else {
-            if replies[id] != reply { throw BrokenRule(rule: "V12 exactly once", text: "the repeated answer at \(index) is not the first one") }
+            if replies[id] != reply {
+                throw BrokenRule(rule: "V12 exactly once", text: "the repeated answer at \(index) is not the first one")
+            }
             return
         }
         replies[id] = reply
         // An expired proposal may or may not have been executed before; the state machine no longer knows.
         guard reply != .expired else { return }
         if let first = executed.updateValue(Execution(index: index, reply: reply), forKey: id) {
-            throw BrokenRule(rule: "V12 exactly once", text: "proposal \(id.low) of node \(id.high) is executed at \(first.index) and at \(index)")
+            throw BrokenRule(
+                rule: "V12 exactly once",
+                text: "proposal \(id.low) of node \(id.high) is executed at \(first.index) and at \(index)")
         }
-        if case .failure(let failure)? = answers[id], failure != .outcomeUnknown { throw refusedButExecuted(id, failure, at: index) }
+        if case .failure(let failure)? = answers[id], failure != .outcomeUnknown {
+            throw refusedButExecuted(id, failure, at: index)
+        }
     }
 
     /// Records and checks a node's answer to the proposal's client.
@@ -40,7 +48,9 @@ struct AnswerTracker {
             // another node.
             guard replies[id] == reply || executed[id]?.reply == reply else {
                 let actual = replies[id].map { "\($0)" } ?? "nothing"
-                throw BrokenRule(rule: "V11 durability", text: "proposal \(id.low) of node \(id.high) gave \(actual), and its client is told \(reply)")
+                throw BrokenRule(
+                    rule: "V11 durability",
+                    text: "proposal \(id.low) of node \(id.high) gave \(actual), and its client is told \(reply)")
             }
         case .failure(.outcomeUnknown): break
         case .failure(let failure): if let done = executed[id] { throw refusedButExecuted(id, failure, at: done.index) }
@@ -49,7 +59,8 @@ struct AnswerTracker {
 
     private func refusedButExecuted(_ id: ProposalID, _ failure: ProposalFailure, at index: LogIndex) -> BrokenRule {
         BrokenRule(
-            rule: "V27 refused is not done", text: "proposal \(id.low) of node \(id.high) is executed at \(index), and its client is told: \(failure)"
+            rule: "V27 refused is not done",
+            text: "proposal \(id.low) of node \(id.high) is executed at \(index), and its client is told: \(failure)"
         )
     }
 }

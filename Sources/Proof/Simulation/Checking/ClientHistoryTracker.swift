@@ -52,7 +52,10 @@ struct ClientHistoryTracker {
         let correctReply = expectedReply(of: command)
         if reply != correctReply {
             throw BrokenRule(
-                rule: "V13 linearizable", text: "\(command.action) on register \(command.key) at \(index) gives \(reply), and must give \(correctReply)")
+                rule: "V13 linearizable",
+                text:
+                    "\(command.action) on register \(command.key) at \(index) gives \(reply), and must give \(correctReply)"
+            )
         }
         guard reply == .written else { return }
         switch command.action {
@@ -75,7 +78,8 @@ struct ClientHistoryTracker {
     private mutating func recordWrite(_ value: UInt64, to key: UInt64, at index: LogIndex) throws(BrokenRule) {
         versions[key, default: []].append(Version(index: index, value: value))
         guard let first = written.updateValue(index, forKey: value) else { return }
-        throw BrokenRule(rule: "V12 exactly once", text: "\(value) is written to register \(key) at \(first) and at \(index)")
+        throw BrokenRule(
+            rule: "V12 exactly once", text: "\(value) is written to register \(key) at \(first) and at \(index)")
     }
 
     private func value(of key: UInt64, at index: LogIndex) -> UInt64 {
@@ -98,13 +102,20 @@ struct ClientHistoryTracker {
     /// Records and checks a read served by a node that has applied up to `applied`.
     ///
     /// - Parameter read: Returns a register's value on that node.
-    mutating func readServed(_ operation: ClientOperation, applied: LogIndex, value read: (UInt64) -> UInt64) throws(BrokenRule) {
+    mutating func readServed(_ operation: ClientOperation, applied: LogIndex, value read: (UInt64) -> UInt64)
+        throws(BrokenRule)
+    {
         guard let floor = indexAtStart[operation.number] else { return }
         let value = read(operation.key)
-        if applied < floor { throw BrokenRule(rule: "V14 fresh reads", text: "a read at \(applied), but \(floor) had been seen when it began") }
+        if applied < floor {
+            throw BrokenRule(
+                rule: "V14 fresh reads", text: "a read at \(applied), but \(floor) had been seen when it began")
+        }
         let expected = self.value(of: operation.key, at: applied)
         if value != expected {
-            throw BrokenRule(rule: "V13 linearizable", text: "register \(operation.key) at \(applied) is \(expected), and \(value) is read")
+            throw BrokenRule(
+                rule: "V13 linearizable",
+                text: "register \(operation.key) at \(applied) is \(expected), and \(value) is read")
         }
         served[operation.number, default: []].append(Version(index: applied, value: value))
     }
@@ -112,7 +123,9 @@ struct ClientHistoryTracker {
     /// Checks a node's claim that its state at `applied` includes everything acknowledged before `time`.
     func checkIsCurrent(_ applied: LogIndex, asOf time: VirtualTime) throws(BrokenRule) {
         guard let seen = observedIndexHistory.last(where: { $0.time < time }), applied < seen.index else { return }
-        throw BrokenRule(rule: "V14 fresh reads", text: "a state at \(applied) counts as that of \(time), and \(seen.index) was seen at \(seen.time)")
+        throw BrokenRule(
+            rule: "V14 fresh reads",
+            text: "a state at \(applied) counts as that of \(time), and \(seen.index) was seen at \(seen.time)")
     }
 
     // MARK: Clients
@@ -123,18 +136,25 @@ struct ClientHistoryTracker {
         let floor = indexAtStart.removeValue(forKey: operation.number) ?? .zero
         switch operation.outcome {
         case .read(let value)?:
-            guard let index = served.removeValue(forKey: operation.number)?.first(where: { $0.value == value })?.index else {
-                throw BrokenRule(rule: "V13 linearizable", text: "\(value) is read from register \(operation.key), and no node served it")
+            guard let index = served.removeValue(forKey: operation.number)?.first(where: { $0.value == value })?.index
+            else {
+                throw BrokenRule(
+                    rule: "V13 linearizable",
+                    text: "\(value) is read from register \(operation.key), and no node served it")
             }
             readAt[operation.number] = index
             advanceObservedIndex(index, operation)
         case .written?, .mismatch?:
             guard let index = index(of: operation) else {
-                throw BrokenRule(rule: "V11 durability", text: "operation \(operation.number) is acknowledged and was never applied")
+                throw BrokenRule(
+                    rule: "V11 durability", text: "operation \(operation.number) is acknowledged and was never applied")
             }
             if index <= floor {
                 throw BrokenRule(
-                    rule: "V13 linearizable", text: "operation \(operation.number) took effect at \(index), but \(floor) had been seen when it began")
+                    rule: "V13 linearizable",
+                    text:
+                        "operation \(operation.number) took effect at \(index), but \(floor) had been seen when it began"
+                )
             }
             advanceObservedIndex(index, operation)
         case .unknown?, .failed?, nil: served[operation.number] = nil
@@ -163,9 +183,12 @@ struct ClientHistoryTracker {
             let isDone = written[value] != nil
             switch operation.outcome {
             case .written? where !isDone:
-                throw BrokenRule(rule: "V11 durability", text: "operation \(operation.number) is acknowledged and not in the history")
+                throw BrokenRule(
+                    rule: "V11 durability", text: "operation \(operation.number) is acknowledged and not in the history"
+                )
             case .mismatch? where isDone, .failed? where isDone:
-                throw BrokenRule(rule: "V27 refused is not done", text: "operation \(operation.number) failed and is in the history")
+                throw BrokenRule(
+                    rule: "V27 refused is not done", text: "operation \(operation.number) failed and is in the history")
             default: break
             }
         }

@@ -21,11 +21,17 @@ struct ProposalRetryTracker {
         if case .propose(let proposals) = input {
             for proposal in proposals {
                 let id = RegisterCommand(proposal.command.payload, level: .max)?.id
-                if let position = pending.firstIndex(where: { $0.id == id }) { pending[position].stage = .inFlight(proposal.ticket) }
+                if let position = pending.firstIndex(where: { $0.id == id }) {
+                    pending[position].stage = .inFlight(proposal.ticket)
+                }
             }
         }
         for result in effects.proposals {
-            guard let position = pending.firstIndex(where: { if case .inFlight(result.ticket) = $0.stage { true } else { false } }) else { continue }
+            guard
+                let position = pending.firstIndex(where: {
+                    if case .inFlight(result.ticket) = $0.stage { true } else { false }
+                })
+            else { continue }
             if case .committed(let entry) = result.outcome {
                 pending[position].stage = .committed(entry.index)
             } else {
@@ -46,7 +52,8 @@ struct ProposalRetryTracker {
             case .idle(let sweeps):
                 pending[position].stage = .idle(sweeps: sweeps + 1)
                 guard sweeps > sweepsMax else { break }
-                throw BrokenRule(rule: "V23 progress", text: "proposal \(pending[position].id.low) waits, and is not proposed again")
+                throw BrokenRule(
+                    rule: "V23 progress", text: "proposal \(pending[position].id.low) waits, and is not proposed again")
             case .committed(let index) where index <= applied: pending[position].stage = .idle(sweeps: 0)
             case .committed, .inFlight: break
             }

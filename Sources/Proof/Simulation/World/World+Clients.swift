@@ -35,7 +35,8 @@ extension World {
 
     func begin(_ index: Int, _ kind: ClientOperation.Kind, on key: Int) throws(Finding) {
         let operation = ClientOperation(
-            number: history.count, client: index, key: UInt64(key), kind: kind, begin: now, end: nil, outcome: nil, proposal: nil)
+            number: history.count, client: index, key: UInt64(key), kind: kind, begin: now, end: nil, outcome: nil,
+            proposal: nil)
         history.append(operation)
         clients[index].operation = operation.number
         clients[index].attempts = 0
@@ -74,14 +75,17 @@ extension World {
         // Sometimes send a duplicate with its own target and delay; it may arrive after the client has moved on to
         // another operation.
         if phase == .safety, mix.duplicatePerMille > 0, rng.chance(perMille: mix.duplicatePerMille) {
-            send(request, for: operation, to: rng.below(nodes.count), in: rng.around(rng.one(of: [mix.thinkMean * 3, mix.electionTimeout * 5])))
+            send(
+                request, for: operation, to: rng.below(nodes.count),
+                in: rng.around(rng.one(of: [mix.thinkMean * 3, mix.electionTimeout * 5])))
         }
     }
 
     private func send(_ request: Attempt.Request, for operation: ClientOperation, to node: Int, in delay: Interval) {
         clients[operation.client].openAttempts += 1
         let attempt = Attempt(
-            number: nextAttempt, client: operation.client, operation: operation.number, key: operation.key, request: request,
+            number: nextAttempt, client: operation.client, operation: operation.number, key: operation.key,
+            request: request,
             generation: clients[operation.client].generation, node: node)
         nextAttempt += 1
         if !shouldDropClientMessage { push(.request(slot: requests.put(attempt)), in: delay) }
@@ -94,7 +98,11 @@ extension World {
     /// Usually picks the node of the last attempt, and otherwise a random one. In the liveness phase, picks only healed
     /// nodes.
     private func chooseTarget(_ index: Int) -> Int {
-        if let target = clients[index].target, rng.chance(perMille: 800), survivors.isEmpty || survivors.contains(target) { return target }
+        if let target = clients[index].target, rng.chance(perMille: 800),
+            survivors.isEmpty || survivors.contains(target)
+        {
+            return target
+        }
         if !survivors.isEmpty { return rng.one(of: survivors) }
         return rng.below(nodes.count)
     }
@@ -102,7 +110,9 @@ extension World {
     private func retry(_ index: Int) throws(Finding) {
         guard let number = clients[index].operation else { return }
         clients[index].target = nil
-        if clients[index].attempts >= mix.attemptsMax, phase != .liveness || rng.chance(perMille: 300) { return try giveUp(index) }
+        if clients[index].attempts >= mix.attemptsMax, phase != .liveness || rng.chance(perMille: 300) {
+            return try giveUp(index)
+        }
         attempt(history[number])
     }
 
@@ -166,10 +176,16 @@ extension World {
     private func attemptFailed(_ answer: Answer, isOpen: Bool) throws(Finding) {
         let index = answer.attempt.client
         if !isOpen { clients[index].openAttempts -= 1 }
-        if case .write = answer.attempt.request { coverage.mark(isOpen ? .writeUnknown : .writeRefused) } else { coverage.mark(.readFailed) }
+        if case .write = answer.attempt.request {
+            coverage.mark(isOpen ? .writeUnknown : .writeRefused)
+        } else {
+            coverage.mark(.readFailed)
+        }
         guard clients[index].generation == answer.attempt.generation else { return }
         if case .failure(.needsUpgrade) = answer.content { return try giveUp(index) }
         // Back off, since there may be no leader for a while. The timer triggers the retry.
-        wait(index, rng.around(Interval(nanoseconds: mix.electionTimeout.nanoseconds / 4)) + Interval(nanoseconds: 1_000))
+        wait(
+            index, rng.around(Interval(nanoseconds: mix.electionTimeout.nanoseconds / 4)) + Interval(nanoseconds: 1_000)
+        )
     }
 }

@@ -29,24 +29,33 @@ extension World {
         }
     }
 
-    private func propose(_ action: RegisterCommand.Action, deadline: Instant, for attempt: Attempt, at node: SimulatedNode) throws(Finding) {
+    private func propose(
+        _ action: RegisterCommand.Action, deadline: Instant, for attempt: Attempt, at node: SimulatedNode
+    ) throws(Finding) {
         let id = ProposalID(high: node.id.raw, low: attempt.number)
         var attempt = attempt
         attempt.proposal = id
-        let command = RegisterCommand(id: id, basis: max(node.machine.applied.index.raw, 1), key: attempt.key, action: action)
+        let command = RegisterCommand(
+            id: id, basis: max(node.machine.applied.index.raw, 1), key: attempt.key, action: action)
         let level = isPlanted(.unknownEntrySkipped) ? 0 : command.featureLevel
         let payload = command.encoded(padding: rng.below(mix.paddingMax))
         try observer.proposed(id, at: node, in: self)
-        guard node.desk.proposals.open(id, Command(payload, onlyIfTerm: drawOnlyIfTerm(node), featureLevel: level), for: attempt) else {
+        guard
+            node.desk.proposals.open(
+                id, Command(payload, onlyIfTerm: drawOnlyIfTerm(node), featureLevel: level), for: attempt)
+        else {
             coverage.mark(.requestRefused)
             return try answer(attempt, .failure(.overloaded), by: node)
         }
         try wake(node, node.desk.new.add(id, deadline: deadline), for: attempt)
     }
 
-    private func wake(_ node: SimulatedNode, _ added: NewRequests<Attempt>.AddResult, for attempt: Attempt) throws(Finding) {
+    private func wake(_ node: SimulatedNode, _ added: NewRequests<Attempt>.AddResult, for attempt: Attempt)
+        throws(Finding)
+    {
         switch added {
-        case .first: push(.takeRequests(node: node.position, life: node.life), in: rng.around(Interval(nanoseconds: 50_000)))
+        case .first:
+            push(.takeRequests(node: node.position, life: node.life), in: rng.around(Interval(nanoseconds: 50_000)))
         case .more: break
         case .refusedFull, .refusedClosed:
             coverage.mark(.requestRefused)
@@ -144,14 +153,18 @@ extension World {
     func scheduleSweep(_ node: SimulatedNode) {
         guard !node.desk.isSweepScheduled, node.desk.unanswered > 0 else { return }
         node.desk.isSweepScheduled = true
-        push(.sweep(node: node.position, life: node.life), in: Interval(nanoseconds: mix.electionTimeout.nanoseconds / 5))
+        push(
+            .sweep(node: node.position, life: node.life), in: Interval(nanoseconds: mix.electionTimeout.nanoseconds / 5)
+        )
     }
 
     func sweepRequests(_ node: SimulatedNode) throws(Finding) {
         let desk = node.desk
         let clock = node.clock.reading(at: now)
         desk.isSweepScheduled = false
-        for (id, isInFlight) in desk.attempts.takeOverdue(at: clock) { try giveUp(id, .unavailable, isInFlight: isInFlight, at: node) }
+        for (id, isInFlight) in desk.attempts.takeOverdue(at: clock) {
+            try giveUp(id, .unavailable, isInFlight: isInFlight, at: node)
+        }
         for read in desk.reads.takeOverdue(at: clock) { try answer(read.client, .failure(.unavailable), by: node) }
         desk.attempts.release()
         try retryParked(node)
@@ -161,7 +174,9 @@ extension World {
         scheduleSweep(node)
     }
 
-    private func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false, at node: SimulatedNode) throws(Finding) {
+    private func giveUp(_ id: ProposalID, _ refusal: ProposalFailure, isInFlight: Bool = false, at node: SimulatedNode)
+        throws(Finding)
+    {
         guard let (attempt, failure) = node.desk.proposals.giveUp(id, refusal, isInFlight: isInFlight) else { return }
         coverage.mark(.requestGivenUp)
         try answer(attempt, .failure(failure), by: node)
@@ -207,7 +222,9 @@ extension World {
         let reads = desk.new.take().reads + desk.reads.takeAll()
         for attempt in inOrder(reads.map(\.client)) { try answer(attempt, .failure(.stopping), by: node) }
         let writes = desk.proposals.giveUpAll(.stopping, inFlight: desk.attempts.inFlight)
-        for (attempt, failure) in writes.sorted(by: { $0.client.number < $1.client.number }) { try answer(attempt, .failure(failure), by: node) }
+        for (attempt, failure) in writes.sorted(by: { $0.client.number < $1.client.number }) {
+            try answer(attempt, .failure(failure), by: node)
+        }
     }
 
     /// Handles a crash: some clients see their connection break, and the others get no response.
@@ -215,7 +232,9 @@ extension World {
         let desk = node.desk
         let reads = desk.new.take().reads + desk.reads.takeAll()
         let writes = desk.proposals.giveUpAll(.stopping, inFlight: [])
-        for attempt in inOrder(reads.map(\.client) + writes.map(\.client)) where rng.chance(perMille: 500) { send(.connectionBroken, to: attempt) }
+        for attempt in inOrder(reads.map(\.client) + writes.map(\.client)) where rng.chance(perMille: 500) {
+            send(.connectionBroken, to: attempt)
+        }
     }
 
     /// Sorts attempts for determinism, since they come from hash tables.

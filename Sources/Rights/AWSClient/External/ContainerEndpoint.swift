@@ -22,14 +22,21 @@ package struct ContainerEndpoint: Equatable, Sendable {
         let advice = "conclave asks only an endpoint on loopback, such as that of 'conclave agent'"
         // In botocore, the relative URI takes precedence over the full URI.
         guard variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == nil else {
-            throw CommandFailure(description: "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
+            throw CommandFailure(
+                description:
+                    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not supported: \(advice); unset it, or give a profile")
         }
         guard let url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
         let rest = url.dropFirst(Self.scheme.count)
         let authority = String(rest.prefix { $0 != "/" && $0 != "?" })
-        guard url.isVisibleASCII, url.lowercased().hasPrefix(Self.scheme), let address = NodeAddress(authority) ?? NodeAddress("\(authority):80"),
+        guard url.isVisibleASCII, url.lowercased().hasPrefix(Self.scheme),
+            let address = NodeAddress(authority) ?? NodeAddress("\(authority):80"),
             LoopbackHost.isLoopback(address.host)
-        else { throw CommandFailure(description: "AWS_CONTAINER_CREDENTIALS_FULL_URI is not like http://127.0.0.1:8445/credentials: \(advice)") }
+        else {
+            throw CommandFailure(
+                description:
+                    "AWS_CONTAINER_CREDENTIALS_FULL_URI is not like http://127.0.0.1:8445/credentials: \(advice)")
+        }
         self.address = address
         let target = rest.dropFirst(authority.count).prefix { $0 != "#" }
         self.target = (target.hasPrefix("/") ? "" : "/") + target
@@ -44,8 +51,12 @@ package struct ContainerEndpoint: Equatable, Sendable {
             throw ClientFailure("no answer from \(subject): \(reason); check that the agent runs", isRetryable: true)
         }
         guard answer.status == 200 else {
-            let advice = [401, 403].contains(answer.status) ? "check AWS_CONTAINER_AUTHORIZATION_TOKEN or its _FILE" : "see the agent's log"
-            throw ClientFailure("\(subject) answers with status \(answer.status); \(advice)", isRetryable: answer.status >= 500 || answer.status == 429)
+            let advice =
+                [401, 403].contains(answer.status)
+                ? "check AWS_CONTAINER_AUTHORIZATION_TOKEN or its _FILE" : "see the agent's log"
+            throw ClientFailure(
+                "\(subject) answers with status \(answer.status); \(advice)",
+                isRetryable: answer.status >= 500 || answer.status == 429)
         }
         return answer.body
     }
@@ -65,19 +76,24 @@ package struct ContainerEndpoint: Equatable, Sendable {
     }
 
     private func send(_ head: HTTPRequestHead) async throws -> ClientResponse {
-        let socket = try SocketAddress(ipAddress: address.host.lowercased() == "localhost" ? "127.0.0.1" : address.host, port: Int(address.port))
-        let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(Self.timeout).channelInitializer { channel in
-            channel.eventLoop.makeCompletedFuture {
-                let pipeline = channel.pipeline.syncOperations
-                try pipeline.addHTTPClientHandlers()
-                try pipeline.addHandler(NIOHTTPClientResponseAggregator(maxContentLength: ExternalCredentials.byteCountMax))
-                try pipeline.addHandler(OutgoingRequestHandler(ready: nil, answerTimeout: Self.timeout))
+        let socket = try SocketAddress(
+            ipAddress: address.host.lowercased() == "localhost" ? "127.0.0.1" : address.host, port: Int(address.port))
+        let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(Self.timeout)
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    let pipeline = channel.pipeline.syncOperations
+                    try pipeline.addHTTPClientHandlers()
+                    try pipeline.addHandler(
+                        NIOHTTPClientResponseAggregator(maxContentLength: ExternalCredentials.byteCountMax))
+                    try pipeline.addHandler(OutgoingRequestHandler(ready: nil, answerTimeout: Self.timeout))
+                }
             }
-        }
         let channel = try await bootstrap.connect(to: socket).get()
         defer { channel.close(promise: nil) }
         let answer = channel.eventLoop.makePromise(of: ClientResponse.self)
-        channel.writeAndFlush(OutgoingRequest(head: head, body: ByteBuffer(), answer: answer)).whenFailure { answer.fail($0) }
+        channel.writeAndFlush(OutgoingRequest(head: head, body: ByteBuffer(), answer: answer)).whenFailure {
+            answer.fail($0)
+        }
         return try await answer.futureResult.get()
     }
 }

@@ -55,7 +55,9 @@ package struct CredentialProcess: Equatable, Sendable {
 
     /// Runs the process and returns its output. Cancelling the task kills it.
     func output() async throws(ClientFailure) -> SecretBytes {
-        guard EnvironmentVariables.text(Self.recursionGuardVariable) == nil else { throw ClientFailure("\(subject) cannot run within another credential_process") }
+        guard EnvironmentVariables.text(Self.recursionGuardVariable) == nil else {
+            throw ClientFailure("\(subject) cannot run within another credential_process")
+        }
         let timer = ProcessTimer(.seconds(Self.timeoutSeconds))
         do {
             return try await withTaskCancellationHandler {
@@ -79,7 +81,10 @@ package struct CredentialProcess: Equatable, Sendable {
         }
         let environment = EnvironmentVariables.entries { $0 != Self.recursionGuardVariable } + [entry, nil]
         let arguments = ["-c", Self.script, "sh"] + words
-        return (try ChildProcess.start("/bin/sh", arguments, environment: environment, output: ends[1], error: devNull.rawValue), reader)
+        return (
+            try ChildProcess.start(
+                "/bin/sh", arguments, environment: environment, output: ends[1], error: devNull.rawValue), reader
+        )
     }
 
     private func run(_ timer: ProcessTimer) throws -> SecretBytes {
@@ -97,7 +102,9 @@ package struct CredentialProcess: Equatable, Sendable {
         }
         if !hasEnded { kill(-process, SIGKILL) }
         while waitpid(process, nil, 0) < 0, errno == EINTR {}
-        guard count < output.count else { throw ClientFailure("printed more than \(ExternalCredentials.byteCountMax >> 10) KiB") }
+        guard count < output.count else {
+            throw ClientFailure("printed more than \(ExternalCredentials.byteCountMax >> 10) KiB")
+        }
         guard hasEnded else { throw ClientFailure("did not end within \(Self.timeoutSeconds) seconds") }
         return try output.withUnsafeBytes { bytes in
             let end = max(0, count - Self.statusByteCount)

@@ -14,29 +14,45 @@ package enum ExternalCredentials: Equatable, Sendable {
 
     func fetch() async throws(ClientFailure) -> AccessCredentials {
         switch self {
-        case .process(let process): try Self.parse(try await process.output(), from: process.subject, isFromProcess: true)
-        case .container(let endpoint): try Self.parse(try await endpoint.fetch(), from: endpoint.subject, isFromProcess: false)
+        case .process(let process):
+            try Self.parse(try await process.output(), from: process.subject, isFromProcess: true)
+        case .container(let endpoint):
+            try Self.parse(try await endpoint.fetch(), from: endpoint.subject, isFromProcess: false)
         }
     }
 
     /// Parses the credentials JSON. Errors never quote the input.
-    private static func parse(_ text: SecretBytes, from subject: String, isFromProcess: Bool) throws(ClientFailure) -> AccessCredentials {
+    private static func parse(_ text: SecretBytes, from subject: String, isFromProcess: Bool) throws(ClientFailure)
+        -> AccessCredentials
+    {
         func member(_ name: String, of json: JSONValue) throws(ClientFailure) -> String? {
             guard let value = json[name], value.kind != .null, value.text != "" else { return nil }
-            guard let text = value.text, text.isVisibleASCII else { throw ClientFailure("\(subject) gave an invalid \(name)") }
+            guard let text = value.text, text.isVisibleASCII else {
+                throw ClientFailure("\(subject) gave an invalid \(name)")
+            }
             return text
         }
-        guard let json = try? JSONReader.read(text.bytes, secretMembers: ["SecretAccessKey"]), let id = try member("AccessKeyId", of: json),
-            case .secret(let secret)? = json["SecretAccessKey"], secret.count > 0, !isFromProcess || json["Version"]?.integer(in: 1...1) != nil
-        else { throw ClientFailure("\(subject) gave no JSON object with \(isFromProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey") }
+        guard let json = try? JSONReader.read(text.bytes, secretMembers: ["SecretAccessKey"]),
+            let id = try member("AccessKeyId", of: json),
+            case .secret(let secret)? = json["SecretAccessKey"], secret.count > 0,
+            !isFromProcess || json["Version"]?.integer(in: 1...1) != nil
+        else {
+            throw ClientFailure(
+                "\(subject) gave no JSON object with \(isFromProcess ? "Version 1, " : "")AccessKeyId and SecretAccessKey"
+            )
+        }
         var credentials = AccessCredentials(
-            accessKeyID: id, secret: secret, sessionToken: try member(isFromProcess ? "SessionToken" : "Token", of: json))
+            accessKeyID: id, secret: secret,
+            sessionToken: try member(isFromProcess ? "SessionToken" : "Token", of: json))
         if let time = try member("Expiration", of: json) {
-            guard let expiry = LoginToken.parseTime(time) else { throw ClientFailure("\(subject) gave an Expiration that is not in RFC 3339") }
+            guard let expiry = LoginToken.parseTime(time) else {
+                throw ClientFailure("\(subject) gave an Expiration that is not in RFC 3339")
+            }
             credentials.expiry = expiry
         }
         guard credentials.isValid(at: WallClock.seconds) else {
-            throw ClientFailure("\(subject) gave expired credentials; renew them there, or check the clock of this machine")
+            throw ClientFailure(
+                "\(subject) gave expired credentials; renew them there, or check the clock of this machine")
         }
         return credentials
     }
@@ -61,7 +77,8 @@ extension ClientSettingsSource {
             var status = stat()
             if stat(path, &status) == 0 ? status.st_mode & S_IFMT == S_IFREG : errno != ENOENT && errno != ENOTDIR {
                 // An unreadable file or an incomplete key is reported later, with its own error.
-                guard let text = try? PrivateFile.read(path), CredentialsFile.credentials(of: name, in: text) == nil else { return self }
+                guard let text = try? PrivateFile.read(path), CredentialsFile.credentials(of: name, in: text) == nil
+                else { return self }
                 stored = SharedConfig(TextEncoding.ascii(text).revealed).values(in: name)
                 guard stored?["aws_access_key_id"] == nil else { return self }
             }
@@ -87,14 +104,19 @@ extension ClientSettingsSource {
     private static func checkSupported(_ values: [String: String], profile: String) throws(CommandFailure) {
         let hasProcess = values["credential_process"] != nil
         if hasProcess, values["login_session"] != nil {
-            throw CommandFailure(description: "the profile \(profile.asOneLine) has both login_session and credential_process; remove one of them")
+            throw CommandFailure(
+                description:
+                    "the profile \(profile.asOneLine) has both login_session and credential_process; remove one of them"
+            )
         }
         let keys =
-            ["web_identity_token_file", "role_arn", "sso_session", "sso_account_id", "sso_role_name"] + (hasProcess ? [] : ["aws_access_key_id"])
+            ["web_identity_token_file", "role_arn", "sso_session", "sso_account_id", "sso_role_name"]
+            + (hasProcess ? [] : ["aws_access_key_id"])
         guard let key = keys.first(where: { values[$0] != nil }) else { return }
         let word = (try? SharedConfig.profileName(profile)) ?? profile.asOneLine.shellQuoted
         throw CommandFailure(
-            description: "the profile \(word) has \(key), which conclave does not support in AWS's configuration; use a second profile with: "
+            description:
+                "the profile \(word) has \(key), which conclave does not support in AWS's configuration; use a second profile with: "
                 + "credential_process = aws configure export-credentials --format process --profile \(word)")
     }
 }

@@ -1,7 +1,8 @@
 /// Distinguishes AWS's own services from a cluster by host name.
 enum AWSHost {
     private static let domains = [
-        "aws", "amazon.com", "amazonaws.com", "amazonaws.com.cn", "amazonaws.cn", "amazonaws.eu", "amazonaws-eusc.eu", "amazonaws-us-gov.com",
+        "aws", "amazon.com", "amazonaws.com", "amazonaws.com.cn", "amazonaws.cn", "amazonaws.eu", "amazonaws-eusc.eu",
+        "amazonaws-us-gov.com",
         "amazonwebservices.com.cn", "amazonwebservices.eu",
     ]
     /// DNS labels under which AWS names customers' instances and load balancers, where a cluster may run.

@@ -13,9 +13,10 @@ package struct LoginCache: Sendable {
     package let session: String
     package let directory: String
 
-    package init(session: String, directory: String) { 
-    self.session = session
-    self.directory = directory }
+    package init(session: String, directory: String) {
+        self.session = session
+        self.directory = directory
+    }
 
     package var path: String { "\(directory)/\(SHA256.hash(session.utf8.span.bytes).hex).json" }
 

@@ -7,7 +7,9 @@ extension LoginProfile {
     private static let renewalLeadSeconds: Int64 = 300
     /// Credentials with less time left would expire in transit.
     private static let remainingSecondsMin: Int64 = 10
-    private static let sessionEndedCodes: Set<String?> = ["TOKEN_EXPIRED", "USER_CREDENTIALS_CHANGED", "INSUFFICIENT_PERMISSIONS"]
+    private static let sessionEndedCodes: Set<String?> = [
+        "TOKEN_EXPIRED", "USER_CREDENTIALS_CHANGED", "INSUFFICIENT_PERMISSIONS",
+    ]
 
     /// Returns the session's credentials, renewing them if they expire soon. If no node can renew them, they are used
     /// until they expire.
@@ -23,7 +25,9 @@ extension LoginProfile {
         }
         if !token.credentials.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
             do throws(ClientFailure) {
-                if let renewed = try await renew(token, calling: endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout) {
+                if let renewed = try await renew(
+                    token, calling: endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+                {
                     token = renewed
                     // A failed cache write only costs the next process a renewal.
                     try? await cache.update(renewed)
@@ -34,14 +38,18 @@ extension LoginProfile {
                 }
             } catch {
                 if Self.sessionEndedCodes.contains(error.code) {
-                    let cause = error.code == "INSUFFICIENT_PERMISSIONS" ? "you may no longer assume its role" : "it has expired or was ended"
+                    let cause =
+                        error.code == "INSUFFICIENT_PERMISSIONS"
+                        ? "you may no longer assume its role" : "it has expired or was ended"
                     throw ClientFailure(refusal: "the session of \(profile) cannot be renewed: \(cause); \(advice)")
                 }
-                guard error.isRetryable, token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin) else { throw error }
+                guard error.isRetryable, token.credentials.isValid(at: WallClock.seconds + Self.remainingSecondsMin)
+                else { throw error }
             }
         }
         var credentials = token.credentials
-        credentials.rejectionMessage = "the session of \(profile) has ended, or belongs to another cluster or region; \(advice)"
+        credentials.rejectionMessage =
+            "the session of \(profile) has ended, or belongs to another cluster or region; \(advice)"
         return credentials
     }
 
@@ -54,9 +62,12 @@ extension LoginProfile {
         let profileEndpoint = try? rawSetting("endpoint-url")?.parse(APIEndpoint.parse)
         var failure: ClientFailure?
         for endpoint in profileEndpoint == endpoint ? [endpoint] : [profileEndpoint, endpoint].compactMap(\.self) {
-            guard let server = try? SignInClient(endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout) else { continue }
+            guard
+                let server = try? SignInClient(endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+            else { continue }
             do throws(ClientFailure) { if endpoint != profileEndpoint { try await server.checkIssuer(token) } } catch {
-                failure = ClientFailure([failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)
+                failure = ClientFailure(
+                    [failure, error].compactMap { $0?.description }.joined(separator: "; "), isRetryable: true)
                 continue
             }
             do throws(ClientFailure) { return try await server.renew(token) } catch {

@@ -6,7 +6,8 @@ internal import Keyring
 package struct LoginProfile: Equatable, Sendable {
     /// If any of these keys is set, AWS's tools use other credentials than the sign-in session's, or refuse to sign in.
     private static let conflictingKeys = [
-        "aws_access_key_id", "credential_process", "role_arn", "sso_account_id", "sso_role_name", "sso_session", "web_identity_token_file",
+        "aws_access_key_id", "credential_process", "role_arn", "sso_account_id", "sso_role_name", "sso_session",
+        "web_identity_token_file",
     ]
     private static let settings = ["endpoint-url": "endpoint_url", "region": "region", "ca-bundle": "ca_bundle"]
 
@@ -29,7 +30,8 @@ package struct LoginProfile: Equatable, Sendable {
     /// Reads a configuration file. As in AWS's tools, anything but a regular file counts as empty.
     package static func config(at path: String) throws(CommandFailure) -> SharedConfig {
         var status = stat()
-        return SharedConfig(stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? try TextFile.read(path) : "")
+        return SharedConfig(
+            stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? try TextFile.read(path) : "")
     }
 
     package subscript(_ key: String) -> String? { values?[key].flatMap { $0.isEmpty ? nil : $0 } }

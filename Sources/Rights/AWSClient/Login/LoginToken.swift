@@ -18,38 +18,53 @@ package struct LoginToken: Sendable {
     private let members: [JSONMember]
 
     init?(cached text: SecretBytes) {
-        guard case .object(let members)? = try? JSONReader.read(text.bytes, secretMembers: Self.secretMembers) else { return nil }
+        guard case .object(let members)? = try? JSONReader.read(text.bytes, secretMembers: Self.secretMembers) else {
+            return nil
+        }
         self.init(members)
     }
 
     /// Creates a token from the response to an authorization code grant.
     init?(answer: JSONValue, clientID: String, key: ES256Key, at now: Int64) {
-        guard let idToken = answer["idToken"], let pem = try? key.pem(), let subject = Self.claim("sub", of: idToken), subject.isVisibleASCII
+        guard let idToken = answer["idToken"], let pem = try? key.pem(), let subject = Self.claim("sub", of: idToken),
+            subject.isVisibleASCII
         else { return nil }
         let arn = subject.split(separator: ":", omittingEmptySubsequences: false)
         guard arn.count >= 6, arn[0] == "arn" else { return nil }
         let fixedMembers: KeyValuePairs<String, JSONValue> = [
-            "tokenType": answer["tokenType"] ?? .string("aws_sigv4"), "clientId": .string(clientID), "idToken": idToken, "dpopKey": .secret(pem),
+            "tokenType": answer["tokenType"] ?? .string("aws_sigv4"), "clientId": .string(clientID), "idToken": idToken,
+            "dpopKey": .secret(pem),
         ]
         self.init(fixedMembers.map(JSONMember.init), answer: answer, account: .string(String(arn[4])), at: now)
     }
 
     private init?(_ old: [JSONMember], answer: JSONValue, account: JSONValue, at now: Int64) {
-        guard let seconds = answer["expiresIn"]?.integer(in: 1...86_400), let refreshToken = answer["refreshToken"] else { return nil }
+        guard let seconds = answer["expiresIn"]?.integer(in: 1...86_400), let refreshToken = answer["refreshToken"]
+        else { return nil }
         let expiry = UTCTime(millisecondsSince1970: (now + Int64(seconds)) * 1_000).text.prefix(19) + "Z"
         let access =
-            ["accessKeyId", "secretAccessKey", "sessionToken"].map { JSONMember(name: $0, value: answer["accessToken"]?[$0] ?? .null) }
-            + [JSONMember(name: "accountId", value: account), JSONMember(name: "expiresAt", value: .string(String(expiry)))]
-        let new = [JSONMember(name: "accessToken", value: .object(access)), JSONMember(name: "refreshToken", value: refreshToken)]
+            ["accessKeyId", "secretAccessKey", "sessionToken"].map {
+                JSONMember(name: $0, value: answer["accessToken"]?[$0] ?? .null)
+            }
+            + [
+                JSONMember(name: "accountId", value: account),
+                JSONMember(name: "expiresAt", value: .string(String(expiry))),
+            ]
+        let new = [
+            JSONMember(name: "accessToken", value: .object(access)),
+            JSONMember(name: "refreshToken", value: refreshToken),
+        ]
         self.init(new + old.filter { member in !new.contains { $0.name == member.name } })
     }
 
     private init?(_ members: [JSONMember]) {
         let all = JSONValue.object(members)
-        guard let access = all["accessToken"], let id = access["accessKeyId"]?.text, case .secret(let secret)? = access["secretAccessKey"],
+        guard let access = all["accessToken"], let id = access["accessKeyId"]?.text,
+            case .secret(let secret)? = access["secretAccessKey"],
             let token = access["sessionToken"]?.text, id.isVisibleASCII, token.isVisibleASCII,
             let expiry = access["expiresAt"]?.text.flatMap(Self.parseTime), let clientID = all["clientId"]?.text,
-            case .secret(let refreshToken)? = all["refreshToken"], case .secret(let pem)? = all["dpopKey"], let key = try? ES256Key(pem: pem)
+            case .secret(let refreshToken)? = all["refreshToken"], case .secret(let pem)? = all["dpopKey"],
+            let key = try? ES256Key(pem: pem)
         else { return nil }
         credentials = AccessCredentials(accessKeyID: id, secret: secret, sessionToken: token, expiry: expiry)
         self.clientID = clientID
@@ -60,7 +75,8 @@ package struct LoginToken: Sendable {
 
     /// Returns the token updated with the response to a refresh token grant.
     func renewed(by answer: JSONValue, at now: Int64) -> LoginToken? {
-        LoginToken(members, answer: answer, account: JSONValue.object(members)["accessToken"]?["accountId"] ?? .null, at: now)
+        LoginToken(
+            members, answer: answer, account: JSONValue.object(members)["accessToken"]?["accountId"] ?? .null, at: now)
     }
 
     /// The content of the token's cache file.
@@ -84,7 +100,8 @@ package struct LoginToken: Sendable {
     /// Reads a claim without verifying the token, which came from the cluster over TLS and is not used for access
     /// decisions.
     private static func claim(_ name: String, of idToken: JSONValue?) -> String? {
-        guard let parts = idToken?.text?.split(separator: ".", omittingEmptySubsequences: false), parts.count == 3 else { return nil }
+        guard let parts = idToken?.text?.split(separator: ".", omittingEmptySubsequences: false), parts.count == 3
+        else { return nil }
         let payload = String(parts[1].prefix { $0 != "=" })
         return Base64URL.decode(payload.utf8.span.bytes).flatMap { try? JSONReader.read($0.span.bytes) }?[name]?.text
     }

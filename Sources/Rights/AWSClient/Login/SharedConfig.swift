@@ -19,7 +19,9 @@ package struct SharedConfig: Sendable {
     private var lines: [String]
 
     package init(_ text: String) {
-        lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) }
+        lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
+            String(decoding: $0, as: UTF8.self)
+        }
         if lines.last == "" { lines.removeLast() }
     }
 
@@ -29,7 +31,9 @@ package struct SharedConfig: Sendable {
 
     /// Validates a profile name, which must need no quoting in the file or in a shell.
     package static func profileName(_ text: String) throws(InvalidValue) -> String {
-        guard text.isVisibleASCII, !text.hasPrefix("-"), text.allSatisfy({ $0.isLetter || $0.isNumber || "-_.@+".contains($0) }) else {
+        guard text.isVisibleASCII, !text.hasPrefix("-"),
+            text.allSatisfy({ $0.isLetter || $0.isNumber || "-_.@+".contains($0) })
+        else {
             throw InvalidValue("is not a name for a profile: use letters, digits and the characters -_.@+")
         }
         return text
@@ -41,7 +45,9 @@ package struct SharedConfig: Sendable {
     }
 
     /// Whether any section has this setting.
-    package func has(_ name: String, value: String) -> Bool { sections.contains { $0.entries.contains { $0.name == name && $0.value == value } } }
+    package func has(_ name: String, value: String) -> Bool {
+        sections.contains { $0.entries.contains { $0.name == name && $0.value == value } }
+    }
 
     /// Sets a value, adding the section if it does not exist.
     package mutating func set(_ name: String, to value: String, in section: String) {
@@ -51,7 +57,9 @@ package struct SharedConfig: Sendable {
         let end = found.entries.last?.lines.upperBound ?? found.line + 1
         // Copy the indentation of a neighbouring line. With less, the following lines would be parsed as continuations
         // of the new one.
-        let referenceLine = old?.lines.lowerBound ?? found.entries.last?.lines.lowerBound ?? (end..<lines.count).first { Self.hasContent(lines[$0]) }
+        let referenceLine =
+            old?.lines.lowerBound ?? found.entries.last?.lines.lowerBound
+            ?? (end..<lines.count).first { Self.hasContent(lines[$0]) }
         let indentation = referenceLine.map { String(lines[$0].prefix(while: \.isWhitespace)) } ?? ""
         lines.replaceSubrange(old?.lines ?? end..<end, with: ["\(indentation)\(name) = \(value)\(lineEnd)"])
     }
@@ -73,15 +81,21 @@ package struct SharedConfig: Sendable {
         for (number, line) in lines.enumerated() where Self.hasContent(line) {
             let text = line.trimmed
             let depth = line.prefix(while: \.isWhitespace).count
-            if let entryIndentation, depth > entryIndentation, var entry = sections[sections.count - 1].entries.popLast() {
+            if let entryIndentation, depth > entryIndentation,
+                var entry = sections[sections.count - 1].entries.popLast()
+            {
                 entry.lines = entry.lines.lowerBound..<number + 1
                 sections[sections.count - 1].entries.append(entry)
             } else if text.hasPrefix("["), let end = text.lastIndex(of: "]") {
-                let words = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+                let words = text[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(
+                    whereSeparator: \.isWhitespace
+                ).joined(separator: " ")
                 sections.append(Section(name: words == "profile default" ? "default" : words, line: number))
                 entryIndentation = nil
             } else if !sections.isEmpty, let separator = text.firstIndex(where: { $0 == "=" || $0 == ":" }) {
-                let entry = Entry(name: text[..<separator].trimmed.lowercased(), value: text[separator...].dropFirst().trimmed, lines: number..<number + 1)
+                let entry = Entry(
+                    name: text[..<separator].trimmed.lowercased(), value: text[separator...].dropFirst().trimmed,
+                    lines: number..<number + 1)
                 sections[sections.count - 1].entries.append(entry)
                 entryIndentation = depth
             }
@@ -90,7 +104,9 @@ package struct SharedConfig: Sendable {
     }
 
     /// Whether a line is neither empty nor a comment.
-    private static func hasContent(_ line: String) -> Bool { line.first { !$0.isWhitespace }.map { $0 != "#" && $0 != ";" } ?? false }
+    private static func hasContent(_ line: String) -> Bool {
+        line.first { !$0.isWhitespace }.map { $0 != "#" && $0 != ";" } ?? false
+    }
 }
 
 extension SharedConfig {

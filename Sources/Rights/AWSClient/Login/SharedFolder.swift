@@ -7,7 +7,8 @@ package enum SharedFolder {
 
     /// Creates the directory and any missing parents, with owner-only access.
     package static func create(_ path: String) throws(FileFailure) {
-        for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] where access(String(path[..<end]), F_OK) != 0 {
+        for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex]
+        where access(String(path[..<end]), F_OK) != 0 {
             try DurableFile.makeDirectory(String(path[..<end]))
         }
     }

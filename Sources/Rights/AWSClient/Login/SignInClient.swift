@@ -15,9 +15,13 @@ package struct SignInClient: Sendable {
     private let answerTimeout: TimeAmount
 
     /// - Throws: ``ClientFailure`` for an AWS endpoint, which must never receive a cluster's token.
-    package init(_ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20)) throws(ClientFailure) {
+    package init(_ endpoint: APIEndpoint, authoritiesFile: String?, answerTimeout: TimeAmount = .seconds(20))
+        throws(ClientFailure)
+    {
         guard !AWSHost.isAWS(endpoint.address.host) else {
-            throw ClientFailure("\(endpoint.url) belongs to AWS, where conclave cannot sign in; give the cluster's address as the endpoint")
+            throw ClientFailure(
+                "\(endpoint.url) belongs to AWS, where conclave cannot sign in; give the cluster's address as the endpoint"
+            )
         }
         self.endpoint = endpoint
         self.authoritiesFile = authoritiesFile
@@ -32,7 +36,8 @@ package struct SignInClient: Sendable {
             try await connection.get("/v1/sign-in", headers: [("host", endpoint.hostHeader)])
         }
         guard case .bool(true)? = answer["enabled"], let url = answer["publicUrl"]?.text else {
-            throw ClientFailure("sign-in is not enabled at \(endpoint.url); an operator runs 'conclave sign-in enable' on a node")
+            throw ClientFailure(
+                "sign-in is not enabled at \(endpoint.url); an operator runs 'conclave sign-in enable' on a node")
         }
         return url
     }
@@ -42,12 +47,15 @@ package struct SignInClient: Sendable {
     /// - Throws: ``ClientFailure`` unless the endpoint belongs to the cluster that issued the session.
     package func checkIssuer(_ token: LoginToken) async throws(ClientFailure) {
         guard try await publicURL() == token.issuer else {
-            throw ClientFailure("the session is from \(token.issuer?.asOneLine ?? "an unknown server"), and \(endpoint.url) is another cluster")
+            throw ClientFailure(
+                "the session is from \(token.issuer?.asOneLine ?? "an unknown server"), and \(endpoint.url) is another cluster"
+            )
         }
     }
 
     /// Exchanges an authorization code for a session bound to a new key.
-    package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> LoginToken {
+    package func redeem(_ code: String, verifier: String, clientID: String, redirect: String) async throws -> LoginToken
+    {
         let key = try ES256Key.generate()
         let now = WallClock.seconds
         let answer = try await post("/v1/token", key: key) { json in
@@ -82,7 +90,9 @@ package struct SignInClient: Sendable {
 
     private var noCredentials: ClientFailure { ClientFailure("the answer of \(endpoint.url) holds no credentials") }
 
-    private func post(_ path: String, key: ES256Key, _ members: (inout JSONWriter) -> Void) async throws(ClientFailure) -> JSONValue {
+    private func post(_ path: String, key: ES256Key, _ members: (inout JSONWriter) -> Void) async throws(ClientFailure)
+        -> JSONValue
+    {
         let (status, answer) = try await sendWithRetry { connection async throws(ClientFailure) in
             var json = JSONWriter(capacity: 4_096)
             json.object(members)
@@ -90,7 +100,9 @@ package struct SignInClient: Sendable {
             let headers = [("host", endpoint.hostHeader), ("content-type", "application/json"), ("dpop", proof)]
             return try await connection.post(path, headers: headers, body: json.finish())
         }
-        guard status == 200 else { throw ClientFailure(status: status, code: answer["error"]?.text, message: answer["message"]?.text) }
+        guard status == 200 else {
+            throw ClientFailure(status: status, code: answer["error"]?.text, message: answer["message"]?.text)
+        }
         return answer
     }
 
@@ -101,9 +113,12 @@ package struct SignInClient: Sendable {
         var schedule = RetrySchedule(due: .now)
         var attempt = 1
         while true {
-            let connection = try await HTTPSConnection.open(endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
+            let connection = try await HTTPSConnection.open(
+                endpoint, authoritiesFile: authoritiesFile, answerTimeout: answerTimeout)
             let result: Result<ClientResponse, ClientFailure>
-            do throws(ClientFailure) { result = .success(try await request(connection)) } catch { result = .failure(error) }
+            do throws(ClientFailure) { result = .success(try await request(connection)) } catch {
+                result = .failure(error)
+            }
             await connection.close()
             let answer = try result.get()
             let members = (try? JSONReader.read(answer.body.bytes, secretMembers: LoginToken.secretMembers)) ?? .null
@@ -122,7 +137,8 @@ package struct SignInClient: Sendable {
         let header = JSONWriter.text { json in
             json.member("typ", "dpop+jwt")
             json.member("alg", "ES256")
-            json.member("jwk", ["kty": "EC", "crv": "P-256", "x": Base64URL.encode(key.x), "y": Base64URL.encode(key.y)])
+            json.member(
+                "jwk", ["kty": "EC", "crv": "P-256", "x": Base64URL.encode(key.x), "y": Base64URL.encode(key.y)])
         }
         let claims = JSONWriter.text { json in
             json.member("htm", "POST")
@@ -131,6 +147,8 @@ package struct SignInClient: Sendable {
             json.member("jti", Base64URL.encode(SecureRandom.bytes(16)))
         }
         let signed = [header, claims].map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
-        do { return signed + "." + Base64URL.encode(try key.sign(Array(signed.utf8))) } catch { throw ClientFailure("\(error)") }
+        do { return signed + "." + Base64URL.encode(try key.sign(Array(signed.utf8))) } catch {
+            throw ClientFailure("\(error)")
+        }
     }
 }

@@ -25,7 +25,9 @@ package struct FetchedVersion: Sendable {
     }
 
     /// Returns all members in order, each formatted as by ``member(_:)``.
-    package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes)] { try object().map { ($0.name, Self.bytes(of: $0.value)) } }
+    package func members() throws(ClientFailure) -> [(name: String, value: SecretBytes)] {
+        try object().map { ($0.name, Self.bytes(of: $0.value)) }
+    }
 
     private func object() throws(ClientFailure) -> [JSONMember] {
         var limits = JSONLimits()
@@ -44,7 +46,8 @@ package struct FetchedVersion: Sendable {
     /// The value without a leading byte order mark, which Windows editors add and RFC 8259 allows parsers to ignore.
     private var withoutByteOrderMark: SecretBytes {
         value.bytes.withUnsafeBytes {
-            $0.starts(with: [0xEF, 0xBB, 0xBF]) ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : value.bytes
+            $0.starts(with: [0xEF, 0xBB, 0xBF])
+                ? SecretBytes(copying: UnsafeRawBufferPointer(rebasing: $0.dropFirst(3))) : value.bytes
         }
     }
 

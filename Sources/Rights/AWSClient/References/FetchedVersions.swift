@@ -14,10 +14,14 @@ package struct FetchedVersions: Sendable {
     /// - Throws: ``ClientFailure`` that names the secret, with the cluster's error code if the cluster refused the
     ///   read.
     package func version(of reference: ValueReference) throws(ClientFailure) -> FetchedVersion {
-        guard let result = results[reference.source.withExplicitStage] else { throw ClientFailure("\(reference.source.subject) was not fetched") }
+        guard let result = results[reference.source.withExplicitStage] else {
+            throw ClientFailure("\(reference.source.subject) was not fetched")
+        }
         let reading = try result.get()
         if let wanted = reference.isSecureString, let type = reading.parameterType, wanted != (type == "SecureString") {
-            throw ClientFailure("\(reference.source.subject) is a \(type.asOneLine); use 'resolve:\(wanted ? "ssm" : "ssm-secure"):' for it")
+            throw ClientFailure(
+                "\(reference.source.subject) is a \(type.asOneLine); use 'resolve:\(wanted ? "ssm" : "ssm-secure"):' for it"
+            )
         }
         return reading
     }
@@ -41,10 +45,14 @@ package struct FetchedVersions: Sendable {
     mutating func add(_ answer: SecretsAnswer, for source: ValueReference.Source) {
         let subject = "cannot read \(source.subject)"
         guard answer.status == 200 else {
-            results[source] = .failure(ClientFailure(status: answer.status, code: answer.code, message: answer.message).withContext(subject))
+            results[source] = .failure(
+                ClientFailure(status: answer.status, code: answer.code, message: answer.message).withContext(subject))
             return
         }
-        let fetched = source.kind == .secret ? FetchedVersion(secret: answer, id: source.id) : answer.members?["Parameter"].flatMap(FetchedVersion.init(parameter:))
+        let fetched =
+            source.kind == .secret
+            ? FetchedVersion(secret: answer, id: source.id)
+            : answer.members?["Parameter"].flatMap(FetchedVersion.init(parameter:))
         guard let fetched else {
             results[source] = .failure(ClientFailure("\(subject): the answer holds no value"))
             return
@@ -64,13 +72,17 @@ package struct FetchedVersions: Sendable {
 extension FetchedVersion {
     fileprivate init?(secret answer: SecretsAnswer, id: String) {
         guard let versionID = answer.members?["VersionId"]?.text, let value = answer.value else { return nil }
-        self.init(arn: answer.members?["ARN"]?.text ?? id, name: answer.members?["Name"]?.text ?? id, versionID: versionID, value: value)
+        self.init(
+            arn: answer.members?["ARN"]?.text ?? id, name: answer.members?["Name"]?.text ?? id, versionID: versionID,
+            value: value)
     }
 }
 
 extension ValueReference.Source {
     /// The source with the default stage made explicit, since a policy may allow only calls that name AWSCURRENT.
-    fileprivate var withExplicitStage: Self { kind == .secret && stage == nil && versionID == nil ? Self(id: id, stage: VersionPlan.currentLabel) : self }
+    fileprivate var withExplicitStage: Self {
+        kind == .secret && stage == nil && versionID == nil ? Self(id: id, stage: VersionPlan.currentLabel) : self
+    }
 }
 
 extension FailoverClient {
@@ -79,16 +91,22 @@ extension FailoverClient {
     ///
     /// - Parameter known: Earlier results to extend. Their secrets are not fetched again.
     /// - Throws: ``ClientFailure`` if there are no credentials or no node responds.
-    package mutating func read(_ references: [ValueReference], adding known: FetchedVersions = FetchedVersions()) async throws(ClientFailure) -> FetchedVersions {
+    package mutating func read(_ references: [ValueReference], adding known: FetchedVersions = FetchedVersions())
+        async throws(ClientFailure) -> FetchedVersions
+    {
         var versions = known
-        for source in references.map(\.source.withExplicitStage) where !versions.has(source) { versions.add(try await get(source), for: source) }
+        for source in references.map(\.source.withExplicitStage) where !versions.has(source) {
+            versions.add(try await get(source), for: source)
+        }
         return versions
     }
 
     /// Adds all parameters below a path to `versions`, fetching ten per call.
     ///
     /// - Returns: References to the parameters, in the order that the cluster returned them.
-    package mutating func readParameters(below path: String, into versions: inout FetchedVersions) async throws(ClientFailure) -> [ValueReference] {
+    package mutating func readParameters(below path: String, into versions: inout FetchedVersions)
+        async throws(ClientFailure) -> [ValueReference]
+    {
         var references: [ValueReference] = []
         var token: String?
         repeat {
@@ -99,7 +117,9 @@ extension FailoverClient {
                 json.member("NextToken", ifAny: token)
             }
             for entry in page.list("Parameters") {
-                guard let fetched = FetchedVersion(parameter: entry) else { throw ClientFailure("the answer has a parameter without a value") }
+                guard let fetched = FetchedVersion(parameter: entry) else {
+                    throw ClientFailure("the answer has a parameter without a value")
+                }
                 var reference = ValueReference(id: fetched.name)
                 reference.source.kind = .parameter
                 versions.add(fetched, for: reference.source)

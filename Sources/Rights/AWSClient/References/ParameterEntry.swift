@@ -12,7 +12,8 @@ package struct ParameterEntry: Sendable {
     package let value: FetchedSecretValue
 
     package init?(_ entry: JSONValue) {
-        guard let name = entry["Name"]?.text, let type = entry["Type"]?.text, let version = entry["Version"]?.integer(in: 1...Int.max),
+        guard let name = entry["Name"]?.text, let type = entry["Type"]?.text,
+            let version = entry["Version"]?.integer(in: 1...Int.max),
             case .secret(let text)? = entry["Value"]
         else { return nil }
         self.name = name
@@ -26,6 +27,7 @@ extension FetchedVersion {
     init?(parameter json: JSONValue) {
         guard let entry = ParameterEntry(json) else { return nil }
         self.init(
-            arn: json["ARN"]?.text ?? entry.name, name: entry.name, versionID: String(entry.version), value: entry.value, parameterType: entry.type)
+            arn: json["ARN"]?.text ?? entry.name, name: entry.name, versionID: String(entry.version),
+            value: entry.value, parameterType: entry.type)
     }
 }

@@ -12,7 +12,9 @@ extension ValueReference {
     /// Returns the text after `ssm:`, or the whole text if it is a Parameter Store ARN. Returns nil if the text refers
     /// to a secret.
     package static func parameterPart(of text: String) -> String? {
-        if text.utf8.starts(with: parameterPrefix.utf8) { return String(text.unicodeScalars.dropFirst(parameterPrefix.count)) }
+        if text.utf8.starts(with: parameterPrefix.utf8) {
+            return String(text.unicodeScalars.dropFirst(parameterPrefix.count))
+        }
         let fields = text.unicodeScalars.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
         return fields.count >= parameterARNFieldCount && fields[0] == "arn" && fields[2] == "ssm" ? text : nil
     }
@@ -21,7 +23,8 @@ extension ValueReference {
     /// is a name or an ARN.
     package static func parseParameter(_ text: String) throws(InvalidValue) -> ValueReference {
         let selected = text.unicodeScalars.prefix { $0 != "#" }
-        let member = selected.count < text.unicodeScalars.count ? String(text.unicodeScalars.dropFirst(selected.count + 1)) : nil
+        let member =
+            selected.count < text.unicodeScalars.count ? String(text.unicodeScalars.dropFirst(selected.count + 1)) : nil
         guard member != "" else { throw InvalidValue("has no member after '#'; write it like ssm:/prod/db#host") }
         let fields = selected.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
         let isARN = fields.count > 2 && fields[0] == "arn"
@@ -34,21 +37,30 @@ extension ValueReference {
         guard fields.count == idFieldCount + 1, isPathSegment(selector[...]) else {
             throw InvalidValue("needs one version or label after the name, like ssm:/prod/db/host:3")
         }
-        if selector.allSatisfy(\.isNumber) { reference.source.versionID = selector } else { reference.source.stage = selector }
+        if selector.allSatisfy(\.isNumber) {
+            reference.source.versionID = selector
+        } else {
+            reference.source.stage = selector
+        }
         return reference
     }
 
     /// - Returns: The path, ending with a slash.
     package static func parseParameterPath(_ text: String) throws(InvalidValue) -> String {
         let path = text.hasSuffix("/") ? text : text + "/"
-        guard path == "/" || isHierarchy(path.dropLast()) else { throw InvalidValue("is not a path of parameters, like ssm:/prod/app/") }
+        guard path == "/" || isHierarchy(path.dropLast()) else {
+            throw InvalidValue("is not a path of parameters, like ssm:/prod/app/")
+        }
         try refuseSecret(path)
         return path
     }
 
     private static func name(inARN fields: [String]) throws(InvalidValue) -> String {
-        guard fields.count >= parameterARNFieldCount, fields[2] == "ssm", fields[5].hasPrefix("parameter/"), fields.joined().isVisibleASCII else {
-            throw InvalidValue("is not the ARN of a parameter, like arn:aws:ssm:eu-central-1:123456789012:parameter/prod/db/host")
+        guard fields.count >= parameterARNFieldCount, fields[2] == "ssm", fields[5].hasPrefix("parameter/"),
+            fields.joined().isVisibleASCII
+        else {
+            throw InvalidValue(
+                "is not the ARN of a parameter, like arn:aws:ssm:eu-central-1:123456789012:parameter/prod/db/host")
         }
         return String(fields[5].dropFirst("parameter".count))
     }
@@ -56,17 +68,21 @@ extension ValueReference {
     private static func checkName(_ name: String) throws(InvalidValue) {
         try refuseSecret(name)
         guard isPathSegment(name[...]) || isHierarchy(name[...]) else {
-            throw InvalidValue("has no name of a parameter; a name with levels begins with a slash, like ssm:/prod/db/host")
+            throw InvalidValue(
+                "has no name of a parameter; a name with levels begins with a slash, like ssm:/prod/db/host")
         }
     }
 
     /// Rejects Parameter Store's aliases for secrets, since a secret cannot be watched under such a name.
     private static func refuseSecret(_ name: String) throws(InvalidValue) {
-        if name.hasPrefix(secretsReferencePath) { throw InvalidValue("stands for a secret; give only what follows \(secretsReferencePath)") }
+        if name.hasPrefix(secretsReferencePath) {
+            throw InvalidValue("stands for a secret; give only what follows \(secretsReferencePath)")
+        }
     }
 
     private static func isHierarchy(_ text: Substring) -> Bool {
-        text.hasPrefix("/") && text.dropFirst().split(separator: "/", omittingEmptySubsequences: false).allSatisfy(isPathSegment)
+        text.hasPrefix("/")
+            && text.dropFirst().split(separator: "/", omittingEmptySubsequences: false).allSatisfy(isPathSegment)
     }
 
     private static func isPathSegment(_ text: Substring) -> Bool {

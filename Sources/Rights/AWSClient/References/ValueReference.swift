@@ -54,7 +54,8 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
         let (id, rest) = try splitID(text)
         let fields = try fields(rest, named: ["SecretString", "json-key", "version-stage", "version-id"])
         guard rest.unicodeScalars.first != "#", fields[0] ?? "SecretString" == "SecretString" else {
-            throw InvalidValue("needs ':SecretString' between the secret and the member, like prod/db:SecretString:password")
+            throw InvalidValue(
+                "needs ':SecretString' between the secret and the member, like prod/db:SecretString:password")
         }
         return ValueReference(id: id, member: fields[1], stage: fields[2], versionID: fields[3])
     }
@@ -69,21 +70,32 @@ package struct ValueReference: Hashable, Sendable, CustomStringConvertible {
 
     /// Splits the text into the name or ARN and the remainder, which keeps its leading separator.
     private static func splitID(_ text: String) throws(InvalidValue) -> (id: String, rest: String) {
-        let fields = text.unicodeScalars.prefix { $0 != "#" }.split(separator: ":", omittingEmptySubsequences: false).map { String($0) }
+        let fields = text.unicodeScalars.prefix { $0 != "#" }.split(separator: ":", omittingEmptySubsequences: false)
+            .map { String($0) }
         // A secret may be named "arn".
         let isARN = fields.count > 1 && fields[0] == "arn" && (fields.count > 5 || fields[1].hasPrefix("aws"))
-        if isARN, fields.count < arnFieldCount || fields[2] != "secretsmanager" || fields[5] != "secret" || fields[6].isEmpty {
-            throw InvalidValue("is not the ARN of a secret, like arn:aws:secretsmanager:eu-central-1:123456789012:secret:prod/db-AbCdEf")
+        if isARN,
+            fields.count < arnFieldCount || fields[2] != "secretsmanager" || fields[5] != "secret" || fields[6].isEmpty
+        {
+            throw InvalidValue(
+                "is not the ARN of a secret, like arn:aws:secretsmanager:eu-central-1:123456789012:secret:prod/db-AbCdEf"
+            )
         }
         let id = fields.prefix(isARN ? arnFieldCount : 1).joined(separator: ":")
-        guard id.isVisibleASCII else { throw InvalidValue("does not begin with the name or ARN of a secret, like prod/db#password") }
+        guard id.isVisibleASCII else {
+            throw InvalidValue("does not begin with the name or ARN of a secret, like prod/db#password")
+        }
         return (id, String(text.unicodeScalars.dropFirst(id.unicodeScalars.count)))
     }
 
     /// Returns one value per name; nil for a field that is empty or omitted.
     private static func fields(_ rest: String, named names: [String]) throws(InvalidValue) -> [String?] {
-        let fields = rest.unicodeScalars.split(separator: ":", omittingEmptySubsequences: false).dropFirst().map { $0.isEmpty ? nil : String($0) }
-        guard fields.count <= names.count else { throw InvalidValue("has too many colons for SECRET:\(names.joined(separator: ":"))") }
+        let fields = rest.unicodeScalars.split(separator: ":", omittingEmptySubsequences: false).dropFirst().map {
+            $0.isEmpty ? nil : String($0)
+        }
+        guard fields.count <= names.count else {
+            throw InvalidValue("has too many colons for SECRET:\(names.joined(separator: ":"))")
+        }
         return fields + Array(repeating: nil, count: names.count - fields.count)
     }
 }

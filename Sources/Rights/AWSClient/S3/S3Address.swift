@@ -16,17 +16,22 @@ package struct S3Address: Equatable, Sendable, CustomStringConvertible {
 
     /// Parses an address, ignoring a trailing slash.
     package static func parse(_ text: String) throws(InvalidValue) -> S3Address {
-        var parts = text.utf8.dropFirst(scheme.count).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-            .map { String(decoding: $0, as: UTF8.self) }
+        var parts = text.utf8.dropFirst(scheme.count).split(
+            separator: UInt8(ascii: "/"), omittingEmptySubsequences: false
+        )
+        .map { String(decoding: $0, as: UTF8.self) }
         let bucket = parts.removeFirst()
         guard isMeant(by: text), (3...63).contains(bucket.count), bucket.first != ".",
             bucket.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
         else { throw InvalidValue("is not an address like s3://BUCKET/PREFIX") }
         if parts.last == "" { parts.removeLast() }
         guard text.asOneLine == text, !parts.contains(where: ["", ".", ".."].contains) else {
-            throw InvalidValue("has a control character, or '//', '.' or '..' as a part of its path; name another prefix")
+            throw InvalidValue(
+                "has a control character, or '//', '.' or '..' as a part of its path; name another prefix")
         }
-        guard text.utf8.count <= keyByteCountMax else { throw InvalidValue("is longer than \(keyByteCountMax) bytes; name a shorter prefix") }
+        guard text.utf8.count <= keyByteCountMax else {
+            throw InvalidValue("is longer than \(keyByteCountMax) bytes; name a shorter prefix")
+        }
         return S3Address(bucket: bucket, segments: parts)
     }
 

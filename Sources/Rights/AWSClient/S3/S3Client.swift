@@ -51,7 +51,9 @@ final class S3Client: Sendable {
                 throw refusal
             } catch let failure as ClientFailure {
                 try Task.checkCancellation()
-                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attempts else { throw failure }
+                guard failure.isRetryable, failure.certificateError == nil, attempt < request.attempts else {
+                    throw failure
+                }
             }
             try await Task.sleep(for: .milliseconds(250 << attempt))
             attempt += 1
@@ -59,10 +61,14 @@ final class S3Client: Sendable {
     }
 
     /// The error for a 200 response that is missing a field that S3 always returns.
-    var notS3Failure: ClientFailure { ClientFailure("\(endpoint.url) does not answer as S3 does; check s3-endpoint-url") }
+    var notS3Failure: ClientFailure {
+        ClientFailure("\(endpoint.url) does not answer as S3 does; check s3-endpoint-url")
+    }
 
     private func credentials() async throws -> AccessCredentials {
-        if let kept = roleCredentials.withLock({ $0 }), kept.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return kept }
+        if let kept = roleCredentials.withLock({ $0 }), kept.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) {
+            return kept
+        }
         var fetcher = CredentialsFetcher(settings: settings.credentialSettings)
         fetcher.server = "STS at \(settings.credentialSettings.endpoint.url)"
         fetcher.advice = settings.tls.advice
@@ -75,10 +81,13 @@ final class S3Client: Sendable {
         let path = request.key.map { "\(bucketPath)/\($0)" } ?? (bucketPath.isEmpty ? "/" : bucketPath)
         let query = request.query.map { "\($0.name)=\($0.value.percentEncoded)" }.joined(separator: "&")
         let headers = try await runBlocking { self.headers(of: request, path: path, query: query, as: credentials) }
-        let segments = path.utf8.split(separator: UInt8(ascii: "/")).map { String(decoding: $0, as: UTF8.self).percentEncoded }
+        let segments = path.utf8.split(separator: UInt8(ascii: "/")).map {
+            String(decoding: $0, as: UTF8.self).percentEncoded
+        }
         let target = "/" + segments.joined(separator: "/") + (query.isEmpty ? "" : "?\(query)")
         func send(on connection: HTTPSConnection) async throws -> ClientResponse {
-            let answer = try await connection.send(request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
+            let answer = try await connection.send(
+                request.method, target, headers: headers, body: ByteBuffer(bytes: request.body))
             // A store may reject a request before reading its body, which leaves the connection unusable.
             var spare: HTTPSConnection? = connection
             if answer.status < 300 { idleConnection.withLock { swap(&$0, &spare) } }
@@ -86,25 +95,37 @@ final class S3Client: Sendable {
             return answer
         }
         // The store may be closing the idle connection, so fall back to a new one on failure.
-        if let kept = idleConnection.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) { return answer }
+        if let kept = idleConnection.withLock({ $0.take() }), kept.isOpen, let answer = try? await send(on: kept) {
+            return answer
+        }
         try Task.checkCancellation()
         return try await send(
             on: try await HTTPSConnection.open(
-                endpoint, tls: settings.tls, answerTimeout: Self.answerTimeout, answerByteCountMax: S3Folder.partByteCount))
+                endpoint, tls: settings.tls, answerTimeout: Self.answerTimeout,
+                answerByteCountMax: S3Folder.partByteCount))
     }
 
     /// - Parameter path: Not encoded. The signer encodes it once, which is how S3 signs; other services encode twice.
-    private func headers(of request: Request, path: String, query: String, as credentials: AccessCredentials) -> [(name: String, value: String)] {
+    private func headers(of request: Request, path: String, query: String, as credentials: AccessCredentials) -> [(
+        name: String, value: String
+    )] {
         let body = request.body
-        var headers = request.headers + [("host", endpoint.hostHeader), ("x-amz-content-sha256", SHA256.hash(body.span.bytes).hex)]
-        if request.method == .PUT, let sum = MD5.hash(body.span.bytes) { headers.append(("content-md5", Data(sum).base64EncodedString())) }
+        var headers =
+            request.headers + [
+                ("host", endpoint.hostHeader), ("x-amz-content-sha256", SHA256.hash(body.span.bytes).hex),
+            ]
+        if request.method == .PUT, let sum = MD5.hash(body.span.bytes) {
+            headers.append(("content-md5", Data(sum).base64EncodedString()))
+        }
         if request.createsObject { headers += settings.encryptionHeaders }
         if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
-        let signer = RequestSigner(accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: settings.region, service: "s3")
+        let signer = RequestSigner(
+            accessKeyID: credentials.accessKeyID, secret: credentials.secret, region: settings.region, service: "s3")
         // The User-Agent is unsigned, since proxies change it. Some firewalls reject requests without one.
         return headers + [("user-agent", "conclave")]
             + signer.sign(
-                method: request.method.rawValue, path: path, query: query, headers: headers, body: body.span.bytes, now: WallClock.milliseconds)
+                method: request.method.rawValue, path: path, query: query, headers: headers, body: body.span.bytes,
+                now: WallClock.milliseconds)
     }
 
     /// Returns nil on success. CompleteMultipartUpload sends its status before it knows the result, so its errors may
@@ -116,24 +137,35 @@ final class S3Client: Sendable {
             failure.isRetryable = true
             return failure
         }
-        guard !(200..<300).contains(answer.status) || (method == .POST && document.text("Code") != nil) else { return nil }
+        guard !(200..<300).contains(answer.status) || (method == .POST && document.text("Code") != nil) else {
+            return nil
+        }
         let code = document.text("Code").map { String($0.prefix(64)).asOneLine }
         let advice: String? =
             switch code {
             case "NoSuchBucket": "create the bucket, or correct the address"
-            case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken": "check the credentials for S3"
-            case "AccessDenied" where document.text("Message")?.contains("explicit deny in a resource-based policy") == true:
+            case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
+                "check the credentials for S3"
+            case "AccessDenied"
+            where document.text("Message")?.contains("explicit deny in a resource-based policy") == true:
                 "check the bucket's policy; if it requires encryption, set s3-server-side-encryption or s3-kms-key-id"
             case "AccessDenied": "check the credentials for S3, and their rights on the bucket"
             case "SecondLevelDomainForbidden", "PathStyleDomainForbidden": "set s3-addressing-style to virtual"
-            case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException": "set s3-region to the bucket's region"
+            case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException":
+                "set s3-region to the bucket's region"
             case "RequestTimeTooSkewed": "check the clock of this machine"
             default: nil
             }
-        let message = document.text("Message").map { String($0.prefix(1_000).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine }
+        let message = document.text("Message").map {
+            String($0.prefix(1_000).dropLast($0.hasSuffix(".") ? 1 : 0)).asOneLine
+        }
         let words = [message, advice].compactMap(\.self).joined(separator: "; ")
-        var failure = ClientFailure(status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
-        let retryable = ["InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch"]
+        var failure = ClientFailure(
+            status: answer.status, code: code, message: words.isEmpty ? nil : words, from: "the store")
+        let retryable = [
+            "InternalError", "ServiceUnavailable", "SlowDown", "RequestTimeout", "BadDigest",
+            "XAmzContentSHA256Mismatch",
+        ]
         if let code, retryable.contains(code) { failure.isRetryable = true }
         return failure
     }

@@ -28,9 +28,12 @@ package struct S3Folder: Sendable {
     /// Checks with a single request whether the object exists. Throws if the caller may not read it.
     package func contains(_ name: String) async throws -> Bool {
         do {
-            _ = try await client.send(.init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attempts: 1))
+            _ = try await client.send(
+                .init(method: .GET, key: address.key(of: name), headers: [("range", "bytes=0-0")], attempts: 1))
             return true
-        } catch let failure as ClientFailure where ["NoSuchKey", "InvalidRange", "InvalidObjectState"].contains(failure.code) {
+        } catch let failure as ClientFailure
+            where ["NoSuchKey", "InvalidRange", "InvalidObjectState"].contains(failure.code)
+        {
             // An empty object has no first byte, and an archived one must be restored before it is read.
             return failure.code != "NoSuchKey"
         }
@@ -53,7 +56,9 @@ package struct S3Folder: Sendable {
         }
     }
 
-    private func listPage(of namePrefix: String, _ extraQuery: [(name: String, value: String)], attempts: Int = 3) async throws -> XMLAnswer {
+    private func listPage(of namePrefix: String, _ extraQuery: [(name: String, value: String)], attempts: Int = 3)
+        async throws -> XMLAnswer
+    {
         let query = [("list-type", "2"), ("prefix", address.key(of: namePrefix)), ("delimiter", "/")] + extraQuery
         let page = XMLAnswer(body: try await client.send(.init(method: .GET, query: query, attempts: attempts)).body)
         guard page.text("IsTruncated") != nil else { throw client.notS3Failure }
@@ -66,14 +71,19 @@ package struct S3Folder: Sendable {
     }
 
     /// Passes the object to `consume` part by part, in order, along with the object's total size.
-    package func download(_ name: String, consume: (_ part: SecretBytes, _ byteCount: Int) async throws -> Void) async throws {
+    package func download(_ name: String, consume: (_ part: SecretBytes, _ byteCount: Int) async throws -> Void)
+        async throws
+    {
         var offset = 0
         while true {
             let range = "bytes=\(offset)-\(offset + Self.partByteCount - 1)"
-            let answer = try await client.send(.init(method: .GET, key: address.key(of: name), headers: [("range", range)]))
+            let answer = try await client.send(
+                .init(method: .GET, key: address.key(of: name), headers: [("range", range)]))
             // A store may ignore the range and send a small object whole.
             let isWhole = answer.status == 200 && offset == 0
-            guard let byteCount = isWhole ? answer.body.count : Self.byteCount(of: answer, from: offset) else { throw client.notS3Failure }
+            guard let byteCount = isWhole ? answer.body.count : Self.byteCount(of: answer, from: offset) else {
+                throw client.notS3Failure
+            }
             try await consume(answer.body, byteCount)
             offset += answer.body.count
             if offset >= byteCount { return }
@@ -84,7 +94,9 @@ package struct S3Folder: Sendable {
     /// range and starts at `offset`.
     static func byteCount(of answer: ClientResponse, from offset: Int) -> Int? {
         let expectedPrefix = "bytes \(offset)-\(offset + answer.body.count - 1)/"
-        guard answer.body.count > 0, let range = answer.contentRange, range.hasPrefix(expectedPrefix) else { return nil }
+        guard answer.body.count > 0, let range = answer.contentRange, range.hasPrefix(expectedPrefix) else {
+            return nil
+        }
         return Int(range.dropFirst(expectedPrefix.count))
     }
 
@@ -93,7 +105,9 @@ package struct S3Folder: Sendable {
     /// Stores a small object with one request. The store checks its hash.
     package func put(_ name: String, _ content: [UInt8], type: String) async throws {
         let answer = try await client.send(
-            .init(method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content, createsObject: true))
+            .init(
+                method: .PUT, key: address.key(of: name), headers: [("content-type", type)], body: content,
+                createsObject: true))
         guard answer.entityTag != nil else { throw client.notS3Failure }
     }
 
@@ -103,7 +117,8 @@ package struct S3Folder: Sendable {
     /// - Parameter read: Returns the given byte range of the content.
     package func upload(_ name: String, byteCount: Int, read: (Range<Int>) async throws -> [UInt8]) async throws {
         let key = address.key(of: name)
-        let created = try await client.send(.init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
+        let created = try await client.send(
+            .init(method: .POST, key: key, query: [("uploads", "")], createsObject: true))
         guard let id = XMLAnswer(body: created.body).text("UploadId") else { throw client.notS3Failure }
         do {
             let partSize = max(Self.partByteCount, byteCount / Self.partCountMax + 1)
@@ -111,7 +126,8 @@ package struct S3Folder: Sendable {
             for (number, offset) in zip(1..., stride(from: 0, to: byteCount, by: partSize)) {
                 let query = [("partNumber", "\(number)"), ("uploadId", id)]
                 let part = try await read(offset..<min(offset + partSize, byteCount))
-                guard let tag = try await client.send(.init(method: .PUT, key: key, query: query, body: part)).entityTag else { throw client.notS3Failure }
+                guard let tag = try await client.send(.init(method: .PUT, key: key, query: query, body: part)).entityTag
+                else { throw client.notS3Failure }
                 parts += "<Part><PartNumber>\(number)</PartNumber><ETag>\(tag)</ETag></Part>"
             }
             try await complete(id, of: name, parts: parts)
@@ -122,11 +138,16 @@ package struct S3Folder: Sendable {
     }
 
     private func complete(_ id: String, of name: String, parts: String) async throws {
-        let list = #"<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">"# + parts + "</CompleteMultipartUpload>"
+        let list =
+            #"<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">"# + parts
+            + "</CompleteMultipartUpload>"
         let request = S3Client.Request(
-            method: .POST, key: address.key(of: name), query: [("uploadId", id)], headers: [("content-type", "application/xml")],
+            method: .POST, key: address.key(of: name), query: [("uploadId", id)],
+            headers: [("content-type", "application/xml")],
             body: Array(list.utf8))
-        do { _ = try await client.send(request) } catch let failure as ClientFailure where failure.code == "NoSuchUpload" {
+        do { _ = try await client.send(request) } catch let failure as ClientFailure
+            where failure.code == "NoSuchUpload"
+        {
             // An earlier attempt may have completed the upload, with its response lost.
             guard try await contains(name) else { throw failure }
         }
@@ -134,20 +155,27 @@ package struct S3Folder: Sendable {
 
     /// Aborts abandoned multipart uploads whose names start with `namePrefix`. One call examines up to 1,000 uploads.
     package func abortUploads(_ namePrefix: String, where isAbandoned: (_ name: String) -> Bool) async throws {
-        let answer = try await client.send(.init(method: .GET, query: [("uploads", ""), ("prefix", address.key(of: namePrefix))]))
+        let answer = try await client.send(
+            .init(method: .GET, query: [("uploads", ""), ("prefix", address.key(of: namePrefix))]))
         let page = XMLAnswer(body: answer.body)
         let keys = page.texts("Key")
         let ids = page.texts("UploadId")
         guard keys.count == ids.count else { throw client.notS3Failure }
-        for (key, id) in zip(keys, ids) where name(of: key).map(isAbandoned) == true { try await abort(id, of: key, attempts: 3) }
+        for (key, id) in zip(keys, ids) where name(of: key).map(isAbandoned) == true {
+            try await abort(id, of: key, attempts: 3)
+        }
     }
 
     private func abort(_ id: String, of key: String, attempts: Int) async throws {
-        do { _ = try await client.send(.init(method: .DELETE, key: key, query: [("uploadId", id)], attempts: attempts)) } catch {
+        do {
+            _ = try await client.send(.init(method: .DELETE, key: key, query: [("uploadId", id)], attempts: attempts))
+        } catch {
             guard (error as? ClientFailure)?.code == "NoSuchUpload" else { throw error }
         }
     }
 
     /// Deletes an object. Succeeds if the object does not exist.
-    package func delete(_ name: String) async throws { _ = try await client.send(.init(method: .DELETE, key: address.key(of: name))) }
+    package func delete(_ name: String) async throws {
+        _ = try await client.send(.init(method: .DELETE, key: address.key(of: name)))
+    }
 }

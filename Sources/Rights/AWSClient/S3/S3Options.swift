@@ -26,10 +26,14 @@ package struct S3Options: ParsableArguments {
     @Option(help: "Where the role is assumed: https://HOST:PORT. (default: s3-endpoint-url, or AWS)")
     package var s3StsEndpointUrl: String?
 
-    @Option(help: "Where requests name the bucket: path, or virtual for the host's name. (default: virtual at AWS, else path)")
+    @Option(
+        help:
+            "Where requests name the bucket: path, or virtual for the host's name. (default: virtual at AWS, else path)"
+    )
     package var s3AddressingStyle: String?
 
-    @Option(help: "Encryption to ask the store for, if the bucket's policy requires that: AES256, aws:kms or aws:kms:dsse.")
+    @Option(
+        help: "Encryption to ask the store for, if the bucket's policy requires that: AES256, aws:kms or aws:kms:dsse.")
     package var s3ServerSideEncryption: String?
 
     @Option(help: "The store's KMS key for that encryption. It implies aws:kms.")

@@ -18,12 +18,16 @@ package struct S3Settings: Sendable {
     let credentialSettings: ClientSettings
 
     /// Reads no files, since bad S3 credentials must not keep a node from serving.
-    package init(_ source: SettingsSource) throws(CommandFailure) { try self.init(source, variable: EnvironmentVariables.text) }
+    package init(_ source: SettingsSource) throws(CommandFailure) {
+        try self.init(source, variable: EnvironmentVariables.text)
+    }
 
     /// Checks that the CA file and the credentials file are readable and valid.
     package func checkFiles() throws(CommandFailure) {
         if let file = tls.authorities { _ = try TextFile.readPEM(file) }
-        do throws(ClientFailure) { _ = try credentialSettings.identity.userCredentials() } catch { throw CommandFailure(description: error.description) }
+        do throws(ClientFailure) { _ = try credentialSettings.identity.userCredentials() } catch {
+            throw CommandFailure(description: error.description)
+        }
     }
 
     /// - Parameter variable: Looks up the `AWS_…` environment variables.
@@ -33,32 +37,49 @@ package struct S3Settings: Sendable {
         basePath = base?.path ?? ""
         isVirtualHosted = try source.read("s3-addressing-style") { text throws(InvalidValue) in
             guard ["path", "virtual"].contains(text) else { throw InvalidValue("is neither path nor virtual") }
-            let isIPAddress = endpoint.map { $0.address.host.contains(":") || $0.address.host.allSatisfy { $0.isNumber || $0 == "." } } ?? false
-            guard text == "path" || !isIPAddress else { throw InvalidValue("needs a DNS name in s3-endpoint-url, not an IP address") }
+            let isIPAddress =
+                endpoint.map {
+                    $0.address.host.contains(":") || $0.address.host.allSatisfy { $0.isNumber || $0 == "." }
+                } ?? false
+            guard text == "path" || !isIPAddress else {
+                throw InvalidValue("needs a DNS name in s3-endpoint-url, not an IP address")
+            }
             return text == "virtual"
         }
         encryptionHeaders = try Self.encryptionHeaders(source)
         // Ignore AWS variables that are set for another server, such as this cluster, so that its credentials are not
         // sent to the store.
-        let isForOtherServer = variable("AWS_ENDPOINT_URL").map { endpoint == nil || (try? Self.endpointWithPath($0))?.endpoint != endpoint } ?? false
-        func awsVariable(_ name: String) -> RawSetting? { isForOtherServer ? nil : variable(name).map { RawSetting(text: $0, origin: name) } }
+        let isForOtherServer =
+            variable("AWS_ENDPOINT_URL").map {
+                endpoint == nil || (try? Self.endpointWithPath($0))?.endpoint != endpoint
+            } ?? false
+        func awsVariable(_ name: String) -> RawSetting? {
+            isForOtherServer ? nil : variable(name).map { RawSetting(text: $0, origin: name) }
+        }
 
-        let region = try (source.rawSetting("s3-region") ?? awsVariable("AWS_REGION") ?? awsVariable("AWS_DEFAULT_REGION"))?.parse(Self.region) ?? "us-east-1"
+        let region =
+            try (source.rawSetting("s3-region") ?? awsVariable("AWS_REGION") ?? awsVariable("AWS_DEFAULT_REGION"))?
+            .parse(Self.region) ?? "us-east-1"
         let authorities = try source.read("s3-ca-file", SettingParser.file)
         let keyFile = try source.read("s3-credentials-file", SettingParser.file)
         let tokenFile = try source.read("s3-web-identity-token-file", SettingParser.file)
         var role = source.rawSetting("s3-role-arn")
         let identity: ClientIdentity
         switch (keyFile, tokenFile) {
-        case (_?, _?): throw CommandFailure(description: "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
+        case (_?, _?):
+            throw CommandFailure(
+                description: "s3-credentials-file and s3-web-identity-token-file exclude each other; give one of them")
         case (let file?, nil): identity = .profile("default", file: file)
         case (nil, let file?): identity = .webIdentity(tokenFile: file)
         case (nil, nil) where awsVariable("AWS_ACCESS_KEY_ID") != nil: identity = .variables
         case (nil, nil):
             guard let file = awsVariable("AWS_WEB_IDENTITY_TOKEN_FILE") else {
                 throw CommandFailure(
-                    description: "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
-                        + (isForOtherServer ? "; the AWS_... variables do not count, because AWS_ENDPOINT_URL names another server" : ""))
+                    description:
+                        "no credentials for S3: give s3-credentials-file, or s3-role-arn and s3-web-identity-token-file"
+                        + (isForOtherServer
+                            ? "; the AWS_... variables do not count, because AWS_ENDPOINT_URL names another server"
+                            : ""))
             }
             identity = .webIdentity(tokenFile: file.text)
             role = role ?? awsVariable("AWS_ROLE_ARN")
@@ -68,7 +89,8 @@ package struct S3Settings: Sendable {
         }
         let sts = try source.read("s3-sts-endpoint-url", Self.endpoint)
         let awsSTS = try Self.endpoint(of: "sts", in: region)
-        var signIn = ClientSettings(endpoint: sts ?? endpoint ?? awsSTS, region: region, authoritiesFile: authorities, identity: identity)
+        var signIn = ClientSettings(
+            endpoint: sts ?? endpoint ?? awsSTS, region: region, authoritiesFile: authorities, identity: identity)
         signIn.roleARN = try role?.parse(ClientSettings.roleARN)
         awsEndpoint = try Self.endpoint(of: "s3", in: region)
         self.endpoint = endpoint
@@ -87,23 +109,35 @@ package struct S3Settings: Sendable {
         return (bucketEndpoint, basePath)
     }
 
-    private static func encryptionHeaders(_ source: SettingsSource) throws(CommandFailure) -> [(name: String, value: String)] {
+    private static func encryptionHeaders(_ source: SettingsSource) throws(CommandFailure) -> [(
+        name: String, value: String
+    )] {
         let algorithm = try source.read("s3-server-side-encryption") { text throws(InvalidValue) in
-            guard ["AES256", "aws:kms", "aws:kms:dsse"].contains(text) else { throw InvalidValue("is not one of AES256, aws:kms and aws:kms:dsse") }
+            guard ["AES256", "aws:kms", "aws:kms:dsse"].contains(text) else {
+                throw InvalidValue("is not one of AES256, aws:kms and aws:kms:dsse")
+            }
             return text
         }
         let key = try source.read("s3-kms-key-id") { text throws(InvalidValue) in
-            guard !text.isEmpty, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else { throw InvalidValue("is not the id or ARN of a key") }
+            guard !text.isEmpty, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+                throw InvalidValue("is not the id or ARN of a key")
+            }
             guard algorithm != "AES256" else { throw InvalidValue("does not go with s3-server-side-encryption AES256") }
             return text
         }
         guard let key else { return algorithm.map { [("x-amz-server-side-encryption", $0)] } ?? [] }
-        return [("x-amz-server-side-encryption", algorithm ?? "aws:kms"), ("x-amz-server-side-encryption-aws-kms-key-id", key)]
+        return [
+            ("x-amz-server-side-encryption", algorithm ?? "aws:kms"),
+            ("x-amz-server-side-encryption-aws-kms-key-id", key),
+        ]
     }
 
     private static func endpoint(of service: String, in region: String) throws(CommandFailure) -> APIEndpoint {
-        let domain = region.hasPrefix("cn-") ? "amazonaws.com.cn" : region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
-        return try RawSetting(text: region, origin: "s3-region").parse { _ throws(InvalidValue) in try endpoint("https://\(service).\(region).\(domain)") }
+        let domain =
+            region.hasPrefix("cn-") ? "amazonaws.com.cn" : region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
+        return try RawSetting(text: region, origin: "s3-region").parse { _ throws(InvalidValue) in
+            try endpoint("https://\(service).\(region).\(domain)")
+        }
     }
 
     private static func endpoint(_ text: String) throws(InvalidValue) -> APIEndpoint {
@@ -116,16 +150,23 @@ package struct S3Settings: Sendable {
     private static func endpointWithPath(_ text: String) throws(InvalidValue) -> (endpoint: APIEndpoint, path: String) {
         let parts = text.trimmed.split(separator: "/", omittingEmptySubsequences: false)
         let segments = parts.dropFirst(3).filter { !$0.isEmpty }
-        let isPlain = { (character: Character) in character.isASCII && (character.isLetter || character.isNumber || "-._~".contains(character)) }
+        let isPlain = { (character: Character) in
+            character.isASCII && (character.isLetter || character.isNumber || "-._~".contains(character))
+        }
         guard let endpoint = try? APIEndpoint.parse(parts.prefix(3).joined(separator: "/")),
             segments.allSatisfy({ $0.allSatisfy(isPlain) && $0 != "." && $0 != ".." })
-        else { throw InvalidValue("is not an address like https://s3.example.org:9000 or https://example.org/storage/s3; it needs https") }
+        else {
+            throw InvalidValue(
+                "is not an address like https://s3.example.org:9000 or https://example.org/storage/s3; it needs https")
+        }
         return (endpoint, segments.map { "/" + $0 }.joined())
     }
 
     /// Validates a region name, which becomes part of a host name.
     private static func region(_ text: String) throws(InvalidValue) -> String {
-        guard !text.isEmpty, text.lowercased().allSatisfy(isDNSLabelCharacter) else { throw InvalidValue("is not the name of a region, like eu-central-1") }
+        guard !text.isEmpty, text.lowercased().allSatisfy(isDNSLabelCharacter) else {
+            throw InvalidValue("is not the name of a region, like eu-central-1")
+        }
         return text
     }
 

@@ -1,6 +1,7 @@
 internal import Encodings
 
-/// Suggestions for a name that was mistyped. They come from the search, so they name only secrets that the caller may describe.
+/// Suggestions for a name that was mistyped. They come from the search, so they name only secrets that the caller may
+/// describe.
 extension FailoverClient {
     private static let suggestionsMax = 3
     private static let pagesPerHalfMax = 5
@@ -8,7 +9,9 @@ extension FailoverClient {
     /// Returns a hint such as "Did you mean 'prod/db'?" for a name that was not found or was denied. Returns nil if no
     /// name is similar, or if the name itself exists.
     package mutating func suggestion(for name: String) async -> String? {
-        guard !name.hasPrefix("arn:"), let names = try? await candidates(for: name), !names.contains(name) else { return nil }
+        guard !name.hasPrefix("arn:"), let names = try? await candidates(for: name), !names.contains(name) else {
+            return nil
+        }
         var matches = Spelling.nearest(to: name, among: names)
         // The user may have omitted the folder.
         if matches.isEmpty { matches = names.filter { $0.lowercased().hasSuffix("/" + name.lowercased()) }.sorted() }

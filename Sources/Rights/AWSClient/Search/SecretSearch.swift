@@ -59,19 +59,24 @@ extension FailoverClient {
     /// requires permission for that action.
     ///
     /// - Throws: The service's refusal, with its original message.
-    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure) -> SecretSearch.Results {
+    package mutating func search(_ search: SecretSearch, pagesMax: Int = .max) async throws(ClientFailure)
+        -> SecretSearch.Results
+    {
         do {
-            return try await fetchPages(of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
+            return try await fetchPages(
+                of: "SearchSecrets", "Conclave", search, pagesMax: pagesMax, search.writeSearchRequest)
         } catch {
             guard error.code == "UnknownOperationException" else { throw error }
-            var found = try await fetchPages(of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
+            var found = try await fetchPages(
+                of: "ListSecrets", "secretsmanager", search, pagesMax: pagesMax, search.writeListRequest)
             found.secrets.removeAll { !search.matches($0) }
             return found
         }
     }
 
     private mutating func fetchPages(
-        of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int, _ write: (inout JSONWriter) -> Void
+        of operation: String, _ service: String, _ search: SecretSearch, pagesMax: Int,
+        _ write: (inout JSONWriter) -> Void
     ) async throws(ClientFailure) -> SecretSearch.Results {
         var found = SecretSearch.Results()
         var token: String?
@@ -105,5 +110,7 @@ extension FailoverClient {
 
 extension String {
     /// Whether every character is allowed in a secret's name.
-    var hasOnlySecretNameCharacters: Bool { allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) } }
+    var hasOnlySecretNameCharacters: Bool {
+        allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-/_+=.@!".contains($0)) }
+    }
 }

@@ -19,20 +19,29 @@ package struct AgentConfigFile: Sendable {
         self.path = path
         let root = try YAMLReader.read(text, path: path)
         let known = ClientSettingsSource.awsSettingNames + ClientSettingsSource.agentSettingNames
-        guard let root, let members = try members(root, "'\(path)'", known: known, lists: ["secrets", "templates"]) else { return }
+        guard let root, let members = try members(root, "'\(path)'", known: known, lists: ["secrets", "templates"])
+        else { return }
         values = members
         for entry in try entries("secret", in: root, known: Self.secretMembers) { secrets.append(try entry.secret()) }
-        for entry in try entries("template", in: root, known: Self.templateMembers) { templates.append(try entry.template()) }
+        for entry in try entries("template", in: root, known: Self.templateMembers) {
+            templates.append(try entry.template())
+        }
     }
 
     package var isEmpty: Bool { values.isEmpty && secrets.isEmpty && templates.isEmpty }
 
-    func given(_ name: String) -> RawSetting? { values[name].map { RawSetting(text: $0, origin: "\(name) in '\(path)'") } }
+    func given(_ name: String) -> RawSetting? {
+        values[name].map { RawSetting(text: $0, origin: "\(name) in '\(path)'") }
+    }
 
     /// Reads the list whose key is the plural of `kind`.
-    private func entries(_ kind: String, in root: YAMLValue, known: [String]) throws(CommandFailure) -> [OutputFileEntry] {
+    private func entries(_ kind: String, in root: YAMLValue, known: [String]) throws(CommandFailure)
+        -> [OutputFileEntry]
+    {
         guard let list = root["\(kind)s"], !list.isNull else { return [] }
-        guard let items = list.items else { throw CommandFailure(description: "'\(kind)s' in '\(path)' must be a list") }
+        guard let items = list.items else {
+            throw CommandFailure(description: "'\(kind)s' in '\(path)' must be a list")
+        }
         return try items.enumerated().map { index, item throws(CommandFailure) in
             let origin = "\(kind) \(index + 1) in '\(path)'"
             return OutputFileEntry(members: try members(item, origin, known: known) ?? [:], origin: origin)
@@ -40,22 +49,31 @@ package struct AgentConfigFile: Sendable {
     }
 
     /// Returns a mapping's scalars, omitting empty and null ones. Returns nil if the node itself is null.
-    private func members(_ node: YAMLValue, _ origin: String, known: [String], lists: [String] = []) throws(CommandFailure) -> [String: String]? {
+    private func members(_ node: YAMLValue, _ origin: String, known: [String], lists: [String] = [])
+        throws(CommandFailure) -> [String: String]?
+    {
         if node.isNull { return nil }
-        guard let mapping = node.pairs else { throw CommandFailure(description: "\(origin) must be a mapping of names to values") }
+        guard let mapping = node.pairs else {
+            throw CommandFailure(description: "\(origin) must be a mapping of names to values")
+        }
         var members: [String: String] = [:]
         for (key, value) in mapping {
             let name = key.text ?? "?"
             if lists.contains(name) { continue }
             guard known.contains(name) else {
-                throw CommandFailure(description: "\(origin) has the unknown name '\(name)'; known are \((known + lists).joined(separator: ", "))")
+                throw CommandFailure(
+                    description:
+                        "\(origin) has the unknown name '\(name)'; known are \((known + lists).joined(separator: ", "))"
+                )
             }
             guard !value.isNull else { continue }
             if name == "endpoint-url", let items = value.items, items.allSatisfy({ $0.text != nil }) {
                 if !items.isEmpty { members[name] = items.compactMap { $0.text }.joined(separator: ",") }
                 continue
             }
-            guard let text = value.text else { throw CommandFailure(description: "'\(name)' of \(origin) must be a single value") }
+            guard let text = value.text else {
+                throw CommandFailure(description: "'\(name)' of \(origin) must be a single value")
+            }
             if !text.isEmpty { members[name] = text }
         }
         return members
@@ -68,24 +86,35 @@ private struct OutputFileEntry {
     let origin: String
 
     func secret() throws(CommandFailure) -> SecretFileSpec {
-        guard let name = given("name"), let path = given("path") else { throw CommandFailure(description: "\(origin) needs a name and a path") }
+        guard let name = given("name"), let path = given("path") else {
+            throw CommandFailure(description: "\(origin) needs a name and a path")
+        }
         var reference = try name.parse(ValueReference.parse)
         for (key, field) in [("member", \ValueReference.member), ("version-stage", \ValueReference.source.stage)] {
             guard let text = members[key] else { continue }
-            guard reference[keyPath: field] == nil else { throw CommandFailure(description: "\(origin) has a \(key) in its name, too; remove one") }
+            guard reference[keyPath: field] == nil else {
+                throw CommandFailure(description: "\(origin) has a \(key) in its name, too; remove one")
+            }
             reference[keyPath: field] = text
         }
-        return SecretFileSpec(reference: reference, path: try path.parse(SettingParser.file), mode: try mode(), owner: try owner())
+        return SecretFileSpec(
+            reference: reference, path: try path.parse(SettingParser.file), mode: try mode(), owner: try owner())
     }
 
     func template() throws(CommandFailure) -> TemplateFileSpec {
         guard let template = given("template"), let path = given("path") else {
             throw CommandFailure(description: "\(origin) needs a template and a path")
         }
-        return TemplateFileSpec(template: try template.parse(SettingParser.file), path: try path.parse(SettingParser.file), mode: try mode(), owner: try owner())
+        return TemplateFileSpec(
+            template: try template.parse(SettingParser.file), path: try path.parse(SettingParser.file),
+            mode: try mode(), owner: try owner())
     }
 
-    private func given(_ name: String) -> RawSetting? { members[name].map { RawSetting(text: $0, origin: "\(name) of \(origin)") } }
-    private func mode() throws(CommandFailure) -> mode_t { try given("mode")?.parse(SecretFileSpec.mode) ?? SecretFileSpec.modeDefault }
+    private func given(_ name: String) -> RawSetting? {
+        members[name].map { RawSetting(text: $0, origin: "\(name) of \(origin)") }
+    }
+    private func mode() throws(CommandFailure) -> mode_t {
+        try given("mode")?.parse(SecretFileSpec.mode) ?? SecretFileSpec.modeDefault
+    }
     private func owner() throws(CommandFailure) -> FileOwner? { try given("owner")?.parse(FileOwner.read) }
 }

@@ -47,15 +47,19 @@ package enum ClientIdentity: Equatable, Sendable {
         switch self {
         case .webIdentity, .login, .external: return nil
         case .variables:
-            guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"), let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY") else {
+            guard let id = EnvironmentVariables.text("AWS_ACCESS_KEY_ID"),
+                let secret = EnvironmentVariables.secret("AWS_SECRET_ACCESS_KEY")
+            else {
                 throw ClientFailure("AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY")
             }
-            return AccessCredentials(accessKeyID: id, secret: secret, sessionToken: EnvironmentVariables.text("AWS_SESSION_TOKEN"))
+            return AccessCredentials(
+                accessKeyID: id, secret: secret, sessionToken: EnvironmentVariables.text("AWS_SESSION_TOKEN"))
         case .profile(let profile, let path):
             do throws(KeyringError) {
                 if let found = CredentialsFile.credentials(of: profile, in: try PrivateFile.read(path)) { return found }
             } catch { throw ClientFailure("\(error)") }
-            throw ClientFailure("'\(path)' has no aws_access_key_id and aws_secret_access_key for the profile '\(profile)'")
+            throw ClientFailure(
+                "'\(path)' has no aws_access_key_id and aws_secret_access_key for the profile '\(profile)'")
         }
     }
 }

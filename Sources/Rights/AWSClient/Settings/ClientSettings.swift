@@ -26,7 +26,9 @@ package struct ClientSettings: Sendable {
         roleARN = try source.read("role-arn", Self.roleARN)
         sessionName = try source.read("role-session-name", Self.sessionName) ?? Self.defaultSessionName
         if roleARN == nil, case .webIdentity(let file) = identity {
-            throw source.missing("role for the token in '\(file)'", advice: "give --role-arn, or AWS_ROLE_ARN, or role-arn in the configuration file")
+            throw source.missing(
+                "role for the token in '\(file)'",
+                advice: "give --role-arn, or AWS_ROLE_ARN, or role-arn in the configuration file")
         }
     }
 
@@ -47,7 +49,9 @@ package struct ClientSettings: Sendable {
     }
 
     package static func region(_ text: String) throws(InvalidValue) -> String {
-        guard text.isVisibleASCII, !text.contains("/") else { throw InvalidValue("is not the name of a region, like eu-central-1") }
+        guard text.isVisibleASCII, !text.contains("/") else {
+            throw InvalidValue("is not the name of a region, like eu-central-1")
+        }
         return text
     }
 
@@ -66,7 +70,9 @@ package struct ClientSettings: Sendable {
     }
 
     private static func isSessionNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
-        scalar.isASCII && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar) || "_+=,.@-".unicodeScalars.contains(scalar))
+        scalar.isASCII
+            && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar)
+                || "_+=,.@-".unicodeScalars.contains(scalar))
     }
 
     private static var defaultSessionName: String {

@@ -9,10 +9,12 @@ package struct ClientSettingsSource {
     enum Layer: CaseIterable { case flag, variable, file }
 
     static let awsSettingNames = [
-        "endpoint-url", "ca-bundle", "region", "role-arn", "role-session-name", "web-identity-token-file", "shared-credentials-file", "profile",
+        "endpoint-url", "ca-bundle", "region", "role-arn", "role-session-name", "web-identity-token-file",
+        "shared-credentials-file", "profile",
     ]
     static let agentSettingNames = [
-        "listen", "token-file", "token-owner", "refresh-seconds", "reload-pid-file", "reload-signal", "reload-command", "log-level",
+        "listen", "token-file", "token-owner", "refresh-seconds", "reload-pid-file", "reload-signal", "reload-command",
+        "log-level",
     ]
 
     /// Command-line values, by setting name.
@@ -26,7 +28,10 @@ package struct ClientSettingsSource {
     /// Set by ``withExternalCredentials()``. If set, `login` supplies only settings, not credentials.
     var external: ExternalCredentials?
 
-    package init(flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil }, file: AgentConfigFile? = nil) {
+    package init(
+        flags: [String: String] = [:], variable: @escaping (String) -> String? = { _ in nil },
+        file: AgentConfigFile? = nil
+    ) {
         self.flags = flags
         self.variable = variable
         self.file = file
@@ -40,23 +45,33 @@ package struct ClientSettingsSource {
         switch layer {
         case .flag: flags[name].map { RawSetting(text: $0, origin: "--\(name)") }
         case .variable:
-            Self.variables(of: name).lazy.compactMap { variable in self.variable(variable).map { RawSetting(text: $0, origin: variable) } }.first
+            Self.variables(of: name).lazy.compactMap { variable in
+                self.variable(variable).map { RawSetting(text: $0, origin: variable) }
+            }.first
         case .file: file?.given(name)
         }
     }
 
-    package func given(_ name: String) -> RawSetting? { Layer.allCases.lazy.compactMap { given(name, in: $0) }.first ?? login?.rawSetting(name) }
+    package func given(_ name: String) -> RawSetting? {
+        Layer.allCases.lazy.compactMap { given(name, in: $0) }.first ?? login?.rawSetting(name)
+    }
 
-    func credentialsFile() throws(CommandFailure) -> String { try expandingHome(given("shared-credentials-file")?.text ?? "~/.aws/credentials") }
+    func credentialsFile() throws(CommandFailure) -> String {
+        try expandingHome(given("shared-credentials-file")?.text ?? "~/.aws/credentials")
+    }
 
     func expandingHome(_ path: String) throws(CommandFailure) -> String {
         guard path.hasPrefix("~/") else { return path }
-        guard let home = variable("HOME") else { throw CommandFailure(description: "'\(path)' is in no directory: HOME is not set") }
+        guard let home = variable("HOME") else {
+            throw CommandFailure(description: "'\(path)' is in no directory: HOME is not set")
+        }
         return home + path.dropFirst()
     }
 
     /// Parses a setting with `reader`. Returns nil if the setting is unset.
-    package func read<Value>(_ name: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value? {
+    package func read<Value>(_ name: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure)
+        -> Value?
+    {
         guard let given = given(name) else { return nil }
         return try given.parse(reader)
     }
@@ -64,9 +79,12 @@ package struct ClientSettingsSource {
     /// Parses a required setting.
     ///
     /// - Parameter what: Completes the error message "no ...".
-    func require<Value>(_ name: String, _ what: String, _ reader: (String) throws(InvalidValue) -> Value) throws(CommandFailure) -> Value {
+    func require<Value>(_ name: String, _ what: String, _ reader: (String) throws(InvalidValue) -> Value)
+        throws(CommandFailure) -> Value
+    {
         if let value = try read(name, reader) { return value }
-        throw missing(what, advice: "give --\(name), or \(Self.variables(of: name)[0]), or \(name) in the configuration file")
+        throw missing(
+            what, advice: "give --\(name), or \(Self.variables(of: name)[0]), or \(name) in the configuration file")
     }
 
     /// Parses `endpoint-url` as a comma-separated list, for clients that accept several nodes.
@@ -86,7 +104,9 @@ package struct ClientSettingsSource {
     /// Builds the error for a missing setting. If the configuration file is empty, reports that as the likelier cause.
     package func missing(_ what: String, advice: String) -> CommandFailure {
         guard let file, file.isEmpty else { return CommandFailure(description: "no \(what): \(advice)") }
-        return CommandFailure(description: "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
+        return CommandFailure(
+            description:
+                "the configuration file '\(file.path)' is empty, so there is no \(what); write the settings into it")
     }
 
     static func variables(of name: String) -> [String] {

@@ -22,7 +22,9 @@ enum CredentialsFile {
             let line = trimmed(withoutComment(line))
             if line.first == UInt8(ascii: "[") {
                 let name = line.dropFirst().prefix { $0 != UInt8(ascii: "]") }
-                isInSection = String(decoding: name, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ") == section
+                isInSection =
+                    String(decoding: name, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+                    == section
                 continue
             }
             guard isInSection, let equalsIndex = line.firstIndex(of: UInt8(ascii: "=")) else { continue }
@@ -43,7 +45,8 @@ enum CredentialsFile {
     /// whitespace.
     private static func withoutComment(_ line: Slice<UnsafeRawBufferPointer>) -> Slice<UnsafeRawBufferPointer> {
         let commentStart = line.indices.first { index in
-            (line[index] == UInt8(ascii: "#") || line[index] == UInt8(ascii: ";")) && (index == line.startIndex || isBlank(line[index - 1]))
+            (line[index] == UInt8(ascii: "#") || line[index] == UInt8(ascii: ";"))
+                && (index == line.startIndex || isBlank(line[index - 1]))
         }
         return line[..<(commentStart ?? line.endIndex)]
     }

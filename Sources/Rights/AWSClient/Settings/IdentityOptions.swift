@@ -6,7 +6,10 @@ package struct IdentityOptions: ParsableArguments {
     @Option(help: "YAML file with settings; CONCLAVE_AGENT_CONFIG names it as well.")
     var config: String?
 
-    @Option(help: "Where the cluster is: https://HOST:PORT. The agent, the runner, 'run', 'render' and 'secret' take several, separated by commas.")
+    @Option(
+        help:
+            "Where the cluster is: https://HOST:PORT. The agent, the runner, 'run', 'render' and 'secret' take several, separated by commas."
+    )
     var endpointUrl: String?
 
     @Option(help: "PEM file of the authorities to trust. (default: those of the system)")
@@ -34,18 +37,24 @@ package struct IdentityOptions: ParsableArguments {
 
     private var flagValues: [String: String?] {
         [
-            "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region, "role-arn": roleArn, "role-session-name": roleSessionName,
-            "web-identity-token-file": webIdentityTokenFile, "shared-credentials-file": sharedCredentialsFile, "profile": profile,
+            "endpoint-url": endpointUrl, "ca-bundle": caBundle, "region": region, "role-arn": roleArn,
+            "role-session-name": roleSessionName,
+            "web-identity-token-file": webIdentityTokenFile, "shared-credentials-file": sharedCredentialsFile,
+            "profile": profile,
         ]
     }
 
     /// One of these flags that was set on the command line, with its dashes; nil if none was.
-    package var givenFlag: String? { (ClientSettingsSource.awsSettingNames.first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" }).map { "--\($0)" } }
+    package var givenFlag: String? {
+        (ClientSettingsSource.awsSettingNames.first { flagValues[$0] ?? nil != nil } ?? config.map { _ in "config" })
+            .map { "--\($0)" }
+    }
 
     package func source(extraFlags flags: [String: String?] = [:]) throws(CommandFailure) -> ClientSettingsSource {
         let file = config ?? EnvironmentVariables.text(EnvironmentVariables.name(of: "agent-config"))
         return ClientSettingsSource(
-            flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 }, variable: EnvironmentVariables.text,
+            flags: flagValues.merging(flags) { own, _ in own }.compactMapValues { $0 },
+            variable: EnvironmentVariables.text,
             file: try file.map { path throws(CommandFailure) in try AgentConfigFile(path: path) })
     }
 }

@@ -20,7 +20,9 @@ package struct SecretFileSpec: Equatable, Sendable {
 
     /// Splits at the last `=`, since a name may contain that character too.
     fileprivate static func split(_ text: String, form: String) throws(InvalidValue) -> (name: String, path: String) {
-        guard let equalsIndex = text.lastIndex(of: "="), equalsIndex != text.startIndex, text.index(after: equalsIndex) != text.endIndex else {
+        guard let equalsIndex = text.lastIndex(of: "="), equalsIndex != text.startIndex,
+            text.index(after: equalsIndex) != text.endIndex
+        else {
             throw InvalidValue("is not \(form)")
         }
         return (String(text[..<equalsIndex]), try SettingParser.file(String(text[text.index(after: equalsIndex)...])))
@@ -32,12 +34,20 @@ package struct SecretFileSpec: Equatable, Sendable {
     /// form a typical mode.
     package static func mode(_ text: String) throws(InvalidValue) -> mode_t {
         let mode = mode_t(text, radix: 8).flatMap { $0 <= 0o777 && $0 & 0o400 != 0 ? $0 : nil }
-        if !text.hasPrefix("0"), mode.map(isTypicalMode) != true, let decimal = mode_t(text), (0o400...0o777).contains(decimal) {
+        if !text.hasPrefix("0"), mode.map(isTypicalMode) != true, let decimal = mode_t(text),
+            (0o400...0o777).contains(decimal)
+        {
             let octal = String(decimal, radix: 8)
-            throw InvalidValue("looks like 0\(octal) that a YAML tool has rewritten in decimal: quote it with a leading zero, like \"0\(octal)\"")
+            throw InvalidValue(
+                "looks like 0\(octal) that a YAML tool has rewritten in decimal: quote it with a leading zero, like \"0\(octal)\""
+            )
         }
-        guard let mode else { throw InvalidValue("is not a mode with which the owner can read the file, like \"0400\" or \"0440\"") }
-        guard mode & 0o002 == 0 else { throw InvalidValue("lets everybody change the secret's file: use a mode like \"0400\" or \"0440\"") }
+        guard let mode else {
+            throw InvalidValue("is not a mode with which the owner can read the file, like \"0400\" or \"0440\"")
+        }
+        guard mode & 0o002 == 0 else {
+            throw InvalidValue("lets everybody change the secret's file: use a mode like \"0400\" or \"0440\"")
+        }
         return mode
     }
 
@@ -62,7 +72,8 @@ package struct TemplateFileSpec: Equatable, Sendable {
 
     /// Parses `TEMPLATE=PATH`.
     package static func read(_ text: String) throws(InvalidValue) -> TemplateFileSpec {
-        let (template, path) = try SecretFileSpec.split(text, form: "TEMPLATE=PATH, like /etc/app/app.yaml.template=/run/app/app.yaml")
+        let (template, path) = try SecretFileSpec.split(
+            text, form: "TEMPLATE=PATH, like /etc/app/app.yaml.template=/run/app/app.yaml")
         return TemplateFileSpec(template: template, path: path)
     }
 }
@@ -80,7 +91,9 @@ package struct FileOwner: Hashable, Sendable {
             throw InvalidValue("names no user of this machine")
         }
         guard parts.count == 2 else { return FileOwner(user: user) }
-        guard let group = gid_t(parts[1]) ?? getgrnam(parts[1])?.pointee.gr_gid else { throw InvalidValue("names no group of this machine") }
+        guard let group = gid_t(parts[1]) ?? getgrnam(parts[1])?.pointee.gr_gid else {
+            throw InvalidValue("names no group of this machine")
+        }
         return FileOwner(user: user, group: group)
     }
 }

@@ -10,7 +10,9 @@ package struct WatchTargets: Sendable {
     let paths: [String]
 
     package init(_ references: [ValueReference], prefixes: [String] = [], paths: [String] = []) {
-        func ids(of kind: ValueReference.Kind) -> [String] { Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted() }
+        func ids(of kind: ValueReference.Kind) -> [String] {
+            Set(references.filter { $0.source.kind == kind }.map(\.source.id)).sorted()
+        }
         names = ids(of: .secret)
         parameters = ids(of: .parameter)
         self.prefixes = Set(prefixes).sorted()
@@ -48,7 +50,9 @@ package struct SecretChange: Sendable {
                 for label in stages.compactMap(\.text) { labels[label] = version.name }
             }
         }
-        if case .object(let members)? = entry["Labels"] { for label in members { labels[label.name] = number(label.value) } }
+        if case .object(let members)? = entry["Labels"] {
+            for label in members { labels[label.name] = number(label.value) }
+        }
         self.labels = labels
     }
 }
@@ -65,7 +69,8 @@ package struct ChangePage: Sendable {
     init?(_ members: JSONValue) {
         guard let cursor = members["Cursor"]?.text else { return nil }
         let entries =
-            members.list("Changes").map { SecretChange($0, of: .secret) } + members.list("ParameterChanges").map { SecretChange($0, of: .parameter) }
+            members.list("Changes").map { SecretChange($0, of: .secret) }
+            + members.list("ParameterChanges").map { SecretChange($0, of: .parameter) }
         self.cursor = cursor
         changes = entries.compactMap { $0 }
         mustReadAgain = if case .bool(true)? = members["ReadAgain"] { true } else { false }

@@ -26,12 +26,14 @@ package struct SecretWatcher: Sendable {
     /// - Parameter credentials: Supplies credentials that the caller renews itself. If nil, the watcher fetches its
     ///   own.
     package init(
-        _ targets: WatchTargets, settings: ClientSettings, nodes: Failover, pollInterval: Swift.Duration, logger: Logger?,
+        _ targets: WatchTargets, settings: ClientSettings, nodes: Failover, pollInterval: Swift.Duration,
+        logger: Logger?,
         credentials: (@Sendable () -> AccessCredentials?)? = nil
     ) {
         self.pollInterval = pollInterval
         self.logger = logger
-        watch = WatchClient(targets, after: nil, settings: settings, nodes: nodes, logger: logger, credentials: credentials)
+        watch = WatchClient(
+            targets, after: nil, settings: settings, nodes: nodes, logger: logger, credentials: credentials)
     }
 
     /// Waits for the next event. No event is repeated: a caller whose read fails retries that read itself.

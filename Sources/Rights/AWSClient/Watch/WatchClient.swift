@@ -47,7 +47,8 @@ package struct WatchClient: Sendable {
         let credentials = try await currentCredentials()
         var nodes = self.nodes
         defer { self.nodes = nodes }
-        let page = try await nodes.send(logger: logger) { (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
+        let page = try await nodes.send(logger: logger) {
+            (endpoint: APIEndpoint) async throws(ClientFailure) -> ChangePage in
             do throws(ClientFailure) { return try await fetchPage(endpoint, as: credentials) } catch {
                 await connection?.close()
                 connection = nil
@@ -61,29 +62,45 @@ package struct WatchClient: Sendable {
         return page
     }
 
-    private mutating func fetchPage(_ endpoint: APIEndpoint, as credentials: AccessCredentials) async throws(ClientFailure) -> ChangePage {
+    private mutating func fetchPage(_ endpoint: APIEndpoint, as credentials: AccessCredentials)
+        async throws(ClientFailure) -> ChangePage
+    {
         let wait = isNodeAnswering ? Self.waitSeconds : 0
         let start = ContinuousClock.now
         let answer = try await call(on: try await connect(to: endpoint), as: credentials, waitSeconds: wait)
-        guard answer.status < 500, !answer.isThrottled else { throw ClientFailure(busy: endpoint, refusal: answer.refusal) }
-        guard let page = ChangePage(try answer.accepted()) else { throw ClientFailure("the answer of \(endpoint.url) is no list of changes") }
+        guard answer.status < 500, !answer.isThrottled else {
+            throw ClientFailure(busy: endpoint, refusal: answer.refusal)
+        }
+        guard let page = ChangePage(try answer.accepted()) else {
+            throw ClientFailure("the answer of \(endpoint.url) is no list of changes")
+        }
         // A node that is stopping or has no leader responds early, so avoid a busy loop. On cancellation the caller's
         // loop ends.
         if page.isEmpty, wait > 0 { try? await Task.sleep(until: start + Self.emptyPollInterval) }
         return page
     }
 
-    private func call(on connection: HTTPSConnection, as credentials: AccessCredentials, waitSeconds: Int64) async throws(ClientFailure)
+    private func call(on connection: HTTPSConnection, as credentials: AccessCredentials, waitSeconds: Int64)
+        async throws(ClientFailure)
         -> SecretsAnswer
     {
         let deadline = ContinuousClock.now + .seconds(waitSeconds) + .nanoseconds(nodes.answerTimeout.nanoseconds)
         do {
-            return try await withDeadline(deadline, orThrow: ResponseTimeoutError()) { [targets, cursor, region = settings.region] in
+            return try await withDeadline(deadline, orThrow: ResponseTimeoutError()) {
+                [targets, cursor, region = settings.region] in
                 try await connection.call("WatchSecrets", of: "Conclave", as: credentials, region: region) { json in
-                    if !targets.names.isEmpty { json.member("SecretIds", value: .array(targets.names.map(JSONValue.string))) }
-                    if !targets.prefixes.isEmpty { json.member("Prefixes", value: .array(targets.prefixes.map(JSONValue.string))) }
-                    if !targets.parameters.isEmpty { json.member("ParameterNames", value: .array(targets.parameters.map(JSONValue.string))) }
-                    if !targets.paths.isEmpty { json.member("ParameterPaths", value: .array(targets.paths.map(JSONValue.string))) }
+                    if !targets.names.isEmpty {
+                        json.member("SecretIds", value: .array(targets.names.map(JSONValue.string)))
+                    }
+                    if !targets.prefixes.isEmpty {
+                        json.member("Prefixes", value: .array(targets.prefixes.map(JSONValue.string)))
+                    }
+                    if !targets.parameters.isEmpty {
+                        json.member("ParameterNames", value: .array(targets.parameters.map(JSONValue.string)))
+                    }
+                    if !targets.paths.isEmpty {
+                        json.member("ParameterPaths", value: .array(targets.paths.map(JSONValue.string)))
+                    }
                     json.member("Cursor", ifAny: cursor)
                     json.member("WaitSeconds", waitSeconds)
                 }
@@ -95,7 +112,8 @@ package struct WatchClient: Sendable {
         if let connection, connection.endpoint == endpoint, connection.isOpen { return connection }
         await connection?.close()
         let new = try await HTTPSConnection.open(
-            endpoint, tls: ClientTLS(authorities: settings.authoritiesFile), answerTimeout: .seconds(Self.waitSeconds) + nodes.answerTimeout,
+            endpoint, tls: ClientTLS(authorities: settings.authoritiesFile),
+            answerTimeout: .seconds(Self.waitSeconds) + nodes.answerTimeout,
             answerByteCountMax: Self.answerByteCountMax)
         connection = new
         return new
@@ -104,10 +122,16 @@ package struct WatchClient: Sendable {
     /// Credentials without an expiry are reread on every call, since another program may replace them in their file.
     private mutating func currentCredentials() async throws(ClientFailure) -> AccessCredentials {
         if let credentialsProvider {
-            guard let credentials = credentialsProvider() else { throw ClientFailure("there are no credentials yet", isRetryable: true) }
+            guard let credentials = credentialsProvider() else {
+                throw ClientFailure("there are no credentials yet", isRetryable: true)
+            }
             return credentials
         }
-        if let cached = cachedCredentials, cached.expiry != nil, cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds) { return cached }
+        if let cached = cachedCredentials, cached.expiry != nil,
+            cached.isValid(at: WallClock.seconds + Self.renewalLeadSeconds)
+        {
+            return cached
+        }
         let new = try await nodes.fetchCredentials(settings, logger: logger)
         cachedCredentials = new
         return new

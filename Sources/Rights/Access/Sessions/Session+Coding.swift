@@ -62,13 +62,16 @@ extension Session {
             case SourceTag.role: .role(id: try reader.text(), name: try reader.text())
             case SourceTag.root: .root
             case SourceTag.user: .user(try reader.user())
-            case SourceTag.federatedUser: .federatedUser(of: try reader.optional { reader throws(DecodingFailure) in try reader.user() })
+            case SourceTag.federatedUser:
+                .federatedUser(of: try reader.optional { reader throws(DecodingFailure) in try reader.user() })
             default: throw .unknownValue
             }
         self.init(source, name: try reader.text(), issuedAt: try reader.number(), expiresAt: try reader.number())
         policy = try reader.optional { reader throws(DecodingFailure) in try reader.text() }
         managedPolicies = try reader.list { reader throws(DecodingFailure) in try reader.text() }
-        tags = try reader.list { reader throws(DecodingFailure) in SessionTag(key: try reader.text(), value: try reader.text()) }
+        tags = try reader.list { reader throws(DecodingFailure) in
+            SessionTag(key: try reader.text(), value: try reader.text())
+        }
         transitiveTagKeys = try reader.list { reader throws(DecodingFailure) in try reader.text() }
         sourceIdentity = try reader.optional { reader throws(DecodingFailure) in try reader.text() }
         isChained = try reader.flag()
@@ -80,10 +83,14 @@ extension Session {
         if (try? lookahead.number(UInt8.self)) == 0 {
             reader = lookahead
             signIn = SignIn(
-                id: try reader.field(), account: try reader.text(), person: try reader.text(), hasSecondFactor: try reader.flag(),
+                id: try reader.field(), account: try reader.text(), person: try reader.text(),
+                hasSecondFactor: try reader.flag(),
                 endsAt: try reader.number())
         }
-        if !reader.isAtEnd { runnerClaim = RunnerClaim(account: try reader.text(), number: try reader.number(), nonce: try reader.number()) }
+        if !reader.isAtEnd {
+            runnerClaim = RunnerClaim(
+                account: try reader.text(), number: try reader.number(), nonce: try reader.number())
+        }
     }
 
     private enum SourceTag {

@@ -8,6 +8,7 @@ extension Session.SignIn {
     package static func sessionNamePrefix(forInvalidName name: String) -> String? {
         let isAllowed = { (byte: UInt8) in ASCII.isLetterOrDigit(byte) || "+=,.@_-".utf8.contains(byte) }
         if (2...64).contains(name.utf8.count), name.utf8.allSatisfy(isAllowed) { return nil }
-        return String(decoding: name.utf8.prefix(51).map { isAllowed($0) ? $0 : UInt8(ascii: "_") }, as: UTF8.self) + "-"
+        return String(decoding: name.utf8.prefix(51).map { isAllowed($0) ? $0 : UInt8(ascii: "_") }, as: UTF8.self)
+            + "-"
     }
 }

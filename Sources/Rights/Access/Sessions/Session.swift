@@ -50,10 +50,11 @@ package struct Session: Hashable, Sendable {
         package var number: UInt64
         package var nonce: UInt64
 
-        package init(account: String, number: UInt64, nonce: UInt64) { 
-        self.account = account
-        self.number = number
-        self.nonce = nonce }
+        package init(account: String, number: UInt64, nonce: UInt64) {
+            self.account = account
+            self.number = number
+            self.nonce = nonce
+        }
     }
 
     /// A person's sign-in through the company's identity provider.

@@ -20,7 +20,9 @@ struct SessionKey: Sendable {
     func isValid(for session: Session) -> Bool { session.issuedAt <= issuedAtMax && session.expiresAt <= expiresAtMax }
 
     /// Calls `body` with the key that seals the token with this salt.
-    func withTokenKey<Result, Failure: Error>(_ salt: RawSpan, _ body: (RawSpan) throws(Failure) -> Result) throws(Failure) -> Result {
+    func withTokenKey<Result, Failure: Error>(_ salt: RawSpan, _ body: (RawSpan) throws(Failure) -> Result)
+        throws(Failure) -> Result
+    {
         try KBKDF.withDerivedKey(from: master, label: Self.tokenLabel.span.bytes, context: salt, body)
     }
 

@@ -58,7 +58,9 @@ package final class SessionTokens: Sendable {
     /// - Parameter masterKey: The key for new tokens.
     /// - Parameter others: Further keys whose tokens are accepted. Omitting a key invalidates all its tokens.
     /// - Parameter partition: The partition to use in callers' ARNs.
-    package init(masterKey: MasterKey, others: [MasterKey] = [], cluster: String, region: String, partition: String = "aws") {
+    package init(
+        masterKey: MasterKey, others: [MasterKey] = [], cluster: String, region: String, partition: String = "aws"
+    ) {
         current = SessionKey(masterKey)
         keys = Dictionary((others.map(SessionKey.init) + [current]).map { ($0.number, $0) }, uniquingKeysWith: { $1 })
         self.partition = partition
@@ -86,13 +88,17 @@ package final class SessionTokens: Sendable {
         let binding = associatedData
         current.withTokenKey(salt.span.bytes) {
             AESGCM.seal(
-                claims.span.bytes, key: $0, nonce: random.span.bytes.extracting(salt.count..<random.count), aad: binding.span.bytes, appendingTo: &token
+                claims.span.bytes, key: $0, nonce: random.span.bytes.extracting(salt.count..<random.count),
+                aad: binding.span.bytes, appendingTo: &token
             )
         }
         let text = Base64URL.encode(token)
-        guard text.utf8.count <= Self.characterCountMax else { throw OversizedSessionToken(characterCount: text.utf8.count) }
+        guard text.utf8.count <= Self.characterCountMax else {
+            throw OversizedSessionToken(characterCount: text.utf8.count)
+        }
         return TemporaryCredentials(
-            accessKeyID: accessKeyID, secret: current.secret(salt.span.bytes), sessionToken: text, expiresAt: session.expiresAt)
+            accessKeyID: accessKeyID, secret: current.secret(salt.span.bytes), sessionToken: text,
+            expiresAt: session.expiresAt)
     }
 
     /// Returns the access key for a token, even an expired one; the verifier checks expiry after the signature.
@@ -115,10 +121,14 @@ package final class SessionTokens: Sendable {
         guard let claims = open(token.span.bytes, salt, key) else { return nil }
         let hasKey = token[0] == Self.formatWithKey
         let contents = try? ByteReader.decode(claims.span.bytes) { reader throws(DecodingFailure) in
-            (accessKeyID: try reader.text(), account: try reader.text(), session: try Session(decoding: &reader, hasKey: hasKey))
+            (
+                accessKeyID: try reader.text(), account: try reader.text(),
+                session: try Session(decoding: &reader, hasKey: hasKey)
+            )
         }
         guard let contents, contents.accessKeyID == accessKeyID, key.isValid(for: contents.session) else { return nil }
-        let principal = Principal(.session(contents.session), in: contents.account, accessKeyID: accessKeyID, partition: partition)
+        let principal = Principal(
+            .session(contents.session), in: contents.account, accessKeyID: accessKeyID, partition: partition)
         return AccessKey(secret: key.secret(salt.span.bytes), of: principal, generation: 0)
     }
 
@@ -128,7 +138,8 @@ package final class SessionTokens: Sendable {
         do throws(CryptoError) {
             try key.withTokenKey(salt.span.bytes) { key throws(CryptoError) in
                 try AESGCM.open(
-                    token.extracting(Self.claimsOffset..<token.byteCount), key: key, nonce: token.extracting(Self.nonceOffset..<Self.claimsOffset),
+                    token.extracting(Self.claimsOffset..<token.byteCount), key: key,
+                    nonce: token.extracting(Self.nonceOffset..<Self.claimsOffset),
                     aad: binding.span.bytes, into: &claims)
             }
         } catch { return nil }

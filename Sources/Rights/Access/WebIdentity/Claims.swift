@@ -30,7 +30,9 @@ package struct Claims: Hashable, Sendable {
             values[name] = Value(member.value)
             if values[name] == nil { addNested(member.value, at: name, depth: 1) }
         }
-        if case .object(let externalClaims) = claims["_claim_names"] { unreadable.formUnion(externalClaims.map { $0.name.lowercased() }) }
+        if case .object(let externalClaims) = claims["_claim_names"] {
+            unreadable.formUnion(externalClaims.map { $0.name.lowercased() })
+        }
         // As in AWS: `aud` is `azp` where the token has that, and `oaud` is the token's own `aud`.
         values["aud"] = .one(audience)
         values["oaud"] = claims["aud"]?.texts.map { $0.count == 1 ? .one($0[0]) : .list($0) }
@@ -43,7 +45,11 @@ package struct Claims: Hashable, Sendable {
     private mutating func addNested(_ json: JSONValue, at path: String, depth: Int) {
         guard case .object(let members) = json else {
             // Two spellings of one path must not bypass a Deny.
-            if let value = Value(json), nested[path] == nil { nested[path] = value } else if json.kind != .null { unreadable.insert(path) }
+            if let value = Value(json), nested[path] == nil {
+                nested[path] = value
+            } else if json.kind != .null {
+                unreadable.insert(path)
+            }
             return
         }
         if nested.updateValue(.list(members.map(\.name)), forKey: path) != nil { unreadable.insert(path) }

@@ -43,7 +43,9 @@ struct JSONWebKey {
             }
             let x = try Self.number("x", of: value)
             let y = try Self.number("y", of: value)
-            guard let key = VerifyingKey(curve: curve, x: x, y: y) else { throw UnusableKeyError(reason: "'x' and 'y' are not a point on \(name)") }
+            guard let key = VerifyingKey(curve: curve, x: x, y: y) else {
+                throw UnusableKeyError(reason: "'x' and 'y' are not a point on \(name)")
+            }
             verifying = key
             members = [("kty", "EC"), ("crv", name), ("x", Base64URL.encode(x)), ("y", Base64URL.encode(y))]
         case "OKP": throw UnusableKeyError(reason: "Ed25519 and other 'OKP' keys are not supported, only RSA and ECDSA")
@@ -58,7 +60,8 @@ struct JSONWebKey {
     /// Returns the `kid`, provided it can be displayed and written as JSON without escaping.
     static func id(of value: JSONValue) -> String? {
         guard let id = value["kid"]?.text else { return nil }
-        return id.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F && $0 != "\"" && $0 != "\\" } ? id : nil
+        return id.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F && $0 != "\"" && $0 != "\\" }
+            ? id : nil
     }
 
     /// `use` and `key_ops` are optional. Some providers write null or an empty value instead of omitting them.
@@ -70,7 +73,8 @@ struct JSONWebKey {
         }
         switch value["key_ops"] {
         case nil, .null?: break
-        case .array(let operations)? where operations.isEmpty || operations.contains(where: { $0.text?.lowercased() == "verify" }): break
+        case .array(let operations)?
+        where operations.isEmpty || operations.contains(where: { $0.text?.lowercased() == "verify" }): break
         default: throw UnusableKeyError(reason: "its 'key_ops' do not include 'verify'")
         }
     }
@@ -83,7 +87,9 @@ struct JSONWebKey {
             byte == UInt8(ascii: "+") ? UInt8(ascii: "-") : byte == ASCII.slash ? UInt8(ascii: "_") : byte
         }
         while digits.last == UInt8(ascii: "=") { digits.removeLast() }
-        guard let bytes = Base64URL.decode(digits.span.bytes) else { throw UnusableKeyError(reason: "its '\(name)' is not Base64") }
+        guard let bytes = Base64URL.decode(digits.span.bytes) else {
+            throw UnusableKeyError(reason: "its '\(name)' is not Base64")
+        }
         return bytes
     }
 }

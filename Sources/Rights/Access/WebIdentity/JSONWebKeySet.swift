@@ -27,7 +27,8 @@ package struct JSONWebKeySet: Sendable {
         guard text.utf8.count <= Self.byteCountMax else { throw .tooLong }
         let json: JSONValue
         do throws(JSONError) { json = try JSONReader.read(text.utf8.span.bytes) } catch {
-            throw .notJSON(line: 1 + text.utf8.prefix(error.position).count { $0 == ASCII.newline }, reason: error.reason.rawValue)
+            throw .notJSON(
+                line: 1 + text.utf8.prefix(error.position).count { $0 == ASCII.newline }, reason: error.reason.rawValue)
         }
         guard case .array(let list)? = json["keys"] else { throw .malformed }
         guard list.count <= Self.keyCountMax else { throw .tooManyKeys }
@@ -36,16 +37,19 @@ package struct JSONWebKeySet: Sendable {
         for (number, value) in zip(1..., list) {
             do throws(JSONWebKey.UnusableKeyError) {
                 let key = try JSONWebKey(value, isOnlyKey: list.count == 1)
-                guard let earlier = accepted.updateValue((number, key), forKey: key.id), earlier.key.text != key.text else { continue }
+                guard let earlier = accepted.updateValue((number, key), forKey: key.id), earlier.key.text != key.text
+                else { continue }
                 omissions.append("key \(earlier.number) ('\(key.id)') is left out: key \(number) has the same 'kid'")
             } catch {
-                omissions.append("key \(number)\(JSONWebKey.id(of: value).map { " ('\($0)')" } ?? "") is left out: \(error.reason)")
+                omissions.append(
+                    "key \(number)\(JSONWebKey.id(of: value).map { " ('\($0)')" } ?? "") is left out: \(error.reason)")
             }
         }
         guard !accepted.isEmpty else { throw .noKey(omissions: omissions) }
         keys = accepted.mapValues { $0.key.verifyingKey }
         self.omissions = omissions
-        self.text = "{\"keys\":[\(accepted.sorted { $0.key < $1.key }.map { $0.value.key.text }.joined(separator: ","))]}"
+        self.text =
+            "{\"keys\":[\(accepted.sorted { $0.key < $1.key }.map { $0.value.key.text }.joined(separator: ","))]}"
     }
 
     /// Returns the key with that ID. If the token names no key, returns the set's only key, if it has just one.
@@ -68,7 +72,8 @@ package enum JSONWebKeySetError: Error, Hashable, Sendable, CustomStringConverti
         case .notJSON(let line, let reason): "the key set is not valid JSON, in line \(line): \(reason)"
         case .malformed: "the key set is not a JSON object with a list 'keys'"
         case .tooManyKeys: "the key set has more than \(JSONWebKeySet.keyCountMax) keys"
-        case .noKey(let omissions): (["the key set has no key that tokens can be checked with"] + omissions).joined(separator: "; ")
+        case .noKey(let omissions):
+            (["the key set has no key that tokens can be checked with"] + omissions).joined(separator: "; ")
         }
     }
 }

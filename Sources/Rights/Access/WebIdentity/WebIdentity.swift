@@ -41,7 +41,11 @@ package struct WebIdentity: Hashable, Sendable {
         self.sourceIdentity = sourceIdentity?.text
         roles = Self.roles(claims["https://aws.amazon.com/roles"])
         let pod = claims["kubernetes.io"]?["pod"]
-        if let name = pod?["name"]?.text, let uid = pod?["uid"]?.text { self.pod = Pod(name: name, uid: uid) } else { self.pod = nil }
+        if let name = pod?["name"]?.text, let uid = pod?["uid"]?.text {
+            self.pod = Pod(name: name, uid: uid)
+        } else {
+            self.pod = nil
+        }
     }
 
     /// Rejects a role that the token's roles claim does not list, regardless of the role's trust policy.
@@ -55,7 +59,8 @@ package struct WebIdentity: Hashable, Sendable {
 
     /// Parses session tags in the nested format, where each value is a one-element list, or in the flat format for
     /// providers that cannot nest claims (IAM User Guide, "Pass session tags in AWS STS").
-    private static func tags(_ claims: JSONValue) throws(WebIdentityFailure) -> ([SessionTag], transitiveKeys: [String]) {
+    private static func tags(_ claims: JSONValue) throws(WebIdentityFailure) -> ([SessionTag], transitiveKeys: [String])
+    {
         guard case .object(let members) = claims else { throw .invalid }
         var tags: [SessionTag] = []
         var transitiveKeys: [String] = []
@@ -70,7 +75,9 @@ package struct WebIdentity: Hashable, Sendable {
         case nil: break
         case .object(let members):
             for member in members {
-                guard case .array(let values) = member.value, values.count == 1, let value = values[0].text else { throw .malformedTags }
+                guard case .array(let values) = member.value, values.count == 1, let value = values[0].text else {
+                    throw .malformedTags
+                }
                 tags.append(SessionTag(key: member.name, value: value))
             }
         default: throw .malformedTags

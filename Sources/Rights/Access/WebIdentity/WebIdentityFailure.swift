@@ -39,12 +39,14 @@ package enum WebIdentityFailure: Error, Hashable, Sendable {
 
     package var message: String {
         switch self {
-        case .malformedToken: "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)"
+        case .malformedToken:
+            "The ID Token provided is not a valid JWT. (You may see this error if you sent an Access Token)"
         case .unsigned: "We don't accept unsigned JWTs"
         case .missingClaim(let name): "Missing a required claim: \(name)"
         case .insecureIssuer: "Issuer must start with https://"
         case .malformedTime: "Invalid timestamp in token claims."
-        case .expired(let now, let expiresAt): "Token expired: current date/time \(now) must be before the expiration date/time \(expiresAt)"
+        case .expired(let now, let expiresAt):
+            "Token expired: current date/time \(now) must be before the expiration date/time \(expiresAt)"
         case .notYetValid(let now, let validFrom):
             "Token not yet valid: current date/time \(now) must be after or equal to the not-before date/time \(validFrom)"
         case .issuedInFuture(let time): "Token issued in the future: \(time)"
@@ -53,7 +55,8 @@ package enum WebIdentityFailure: Error, Hashable, Sendable {
         case .unknownAudience: "Incorrect token audience"
         case .unknownKey, .invalid:
             "The web identity token provided could not be validated. See the AssumeRoleWithWebIdentity documentation for requirements."
-        case .ambiguousClaims: "The token has two claims whose names differ only in case. Have the provider leave one of them out."
+        case .ambiguousClaims:
+            "The token has two claims whose names differ only in case. Have the provider leave one of them out."
         case .malformedTags: "principal_tags passed in claim is not in correct format."
         case .malformedSourceIdentity: "source_identity passed in claim is not in correct format."
         case .roleNotListed: "The target role ARN is not present in the roles claim of the identity token"

@@ -53,7 +53,8 @@ package struct WebIdentityToken: Sendable {
         var limits = JSONLimits()
         limits.depth = 8
         limits.values = 1_024
-        guard let bytes = Base64URL.decode(text.span.bytes.extracting(part)), let value = try? JSONReader.read(bytes.span.bytes, limits: limits),
+        guard let bytes = Base64URL.decode(text.span.bytes.extracting(part)),
+            let value = try? JSONReader.read(bytes.span.bytes, limits: limits),
             case .object = value
         else { return nil }
         return value
@@ -73,7 +74,9 @@ package struct WebIdentityToken: Sendable {
     package func verify(by keys: JSONWebKeySet, audiences: [String]) throws(WebIdentityFailure) -> WebIdentity {
         guard let algorithm = Algorithm(rawValue: header["alg"]?.text ?? "") else { throw .invalid }
         guard let key = keys.key(named: header["kid"]?.text) else { throw .unknownKey }
-        guard key.kind == algorithm.kind, key.isValidSignature(signature, of: signedText.span.bytes, hash: algorithm.hash) else { throw .invalid }
+        guard key.kind == algorithm.kind,
+            key.isValidSignature(signature, of: signedText.span.bytes, hash: algorithm.hash)
+        else { throw .invalid }
         // Check the audience after the signature, so that only holders of a genuine token can learn the provider's
         // client IDs.
         guard audiences.contains(audience) else { throw .unknownAudience }
@@ -95,7 +98,9 @@ package struct WebIdentityToken: Sendable {
             // Some providers write numbers as text.
             var seconds = value.text.flatMap { Int64($0) }
             // RFC 7519, section 2, allows fractions.
-            if case .number(let number) = value { seconds = number.int64 ?? Double(number.text).flatMap { Int64(exactly: $0.rounded(.down)) } }
+            if case .number(let number) = value {
+                seconds = number.int64 ?? Double(number.text).flatMap { Int64(exactly: $0.rounded(.down)) }
+            }
             guard let seconds else { throw .malformedTime }
             return seconds
         }

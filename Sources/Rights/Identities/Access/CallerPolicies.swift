@@ -12,7 +12,8 @@ extension AccountIdentities {
             guard let user = users[id: id] else { return nil }
             let memberGroups = user.groups.compactMap { groups[id: $0] }
             // A missing group might have denied something.
-            return memberGroups.count == user.groups.count ? combined([user] + memberGroups, boundary: user.boundary) : nil
+            return memberGroups.count == user.groups.count
+                ? combined([user] + memberGroups, boundary: user.boundary) : nil
         }
     }
 
@@ -29,7 +30,8 @@ extension AccountIdentities {
     /// The policy text keeps its stored unique IDs: resolving them requires a scan of all accounts, and any caller can
     /// trigger this lookup.
     package func roleAndTrustPolicy(ofRole name: String) -> (role: Role, policy: Policy)? {
-        guard let record = roles[SortKey(ignoringCase: name)], let policy = try? record.trustPolicy.policy(for: .trust) else { return nil }
+        guard let record = roles[SortKey(ignoringCase: name)], let policy = try? record.trustPolicy.policy(for: .trust)
+        else { return nil }
         return (role(record, trustPolicy: record.trustPolicy.text), policy)
     }
 
@@ -53,7 +55,9 @@ extension AccountIdentities {
 
     /// Parses the default version of a managed policy.
     func parsedPolicy(withID id: String) throws(PolicyError) -> Policy {
-        guard let record = record(policyID: id), let version = record.versions.first(where: { $0.number == record.defaultVersion }) else {
+        guard let record = record(policyID: id),
+            let version = record.versions.first(where: { $0.number == record.defaultVersion })
+        else {
             throw PolicyError(.missing(.statement), in: .identity)
         }
         return try version.document.policy(for: .identity, arn: arn(of: record))
@@ -67,7 +71,8 @@ final class CompiledPolicyCache: Sendable {
 
     private let policies = Mutex<[String: CallerPolicies]>([:])
 
-    /// - Parameter make: Called without the lock, so that callers do not wait for one another; two may do the same work.
+    /// - Parameter make: Called without the lock, so that callers do not wait for one another; two may do the same
+    ///   work.
     func policies(of id: String, _ make: () -> CallerPolicies?) -> CallerPolicies? {
         if let cached = policies.withLock({ $0[id] }) { return cached }
         let made = make()

@@ -16,10 +16,13 @@ extension AccountIdentities {
     ///
     /// - Parameter old: The account before the changes.
     package func effect(since old: AccountIdentities) -> ChangeEffect {
-        dirtyKeys.filter { $0.kind != .lastUse }.map { effect(on: $0.kind.recordType, at: $0.sortKey, since: old) }.min() ?? .grants
+        dirtyKeys.filter { $0.kind != .lastUse }.map { effect(on: $0.kind.recordType, at: $0.sortKey, since: old) }
+            .min() ?? .grants
     }
 
-    private func effect<Record: IdentityRecord>(on type: Record.Type, at sortKey: SortKey, since old: AccountIdentities) -> ChangeEffect {
+    private func effect<Record: IdentityRecord>(on type: Record.Type, at sortKey: SortKey, since old: AccountIdentities)
+        -> ChangeEffect
+    {
         if Record.kind == .account { return isDisabled && !old.isDisabled ? .endsCredential : .grants }
         guard let after = self[keyPath: Record.table][sortKey] else { return .mayRevoke }
         guard let before = old[keyPath: Record.table][sortKey] else {
@@ -31,7 +34,9 @@ extension AccountIdentities {
             let activeAfter = after.accessKeys.count { $0.isActive }
             return activeAfter > activeBefore ? .grants : activeAfter < activeBefore ? .endsCredential : .mayRevoke
         }
-        if let before = before as? any PolicyHolding, let after = after as? any PolicyHolding, onlyAddsAllows(from: before, to: after) {
+        if let before = before as? any PolicyHolding, let after = after as? any PolicyHolding,
+            onlyAddsAllows(from: before, to: after)
+        {
             return .grants
         }
         return .mayRevoke
@@ -41,7 +46,8 @@ extension AccountIdentities {
         let inline = after.inlinePolicies.filter { new in !before.inlinePolicies.contains { $0.name == new.name } }
         let attached = after.attachedPolicies.filter { !before.attachedPolicies.contains($0) }
         guard !inline.isEmpty || !attached.isEmpty else { return false }
-        return !inline.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true } && !attached.contains { containsDeny(policy: $0) }
+        return !inline.contains { (try? $0.document.policy(for: .identity))?.hasDeny ?? true }
+            && !attached.contains { containsDeny(policy: $0) }
     }
 
     private func containsDeny(policy id: String) -> Bool { (try? parsedPolicy(withID: id))?.hasDeny ?? true }

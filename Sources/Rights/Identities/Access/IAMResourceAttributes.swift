@@ -14,7 +14,8 @@ extension AccountIdentities {
         let arn = canonicalARN(policy: arn) ?? canonicalARN(provider: arn) ?? withPath(arn)
         let record = record(arn)
         return IAMResourceAttributes(
-            arn: arn, tags: record?.tags ?? [], permissionsBoundary: (record as? any BoundaryHolding)?.boundary.flatMap { self.arn(ofPolicy: $0) })
+            arn: arn, tags: record?.tags ?? [],
+            permissionsBoundary: (record as? any BoundaryHolding)?.boundary.flatMap { self.arn(ofPolicy: $0) })
     }
 
     /// Returns a managed policy's ARN in its stored case. IAM lookups ignore case, but policies that refer to the ARN
@@ -27,7 +28,9 @@ extension AccountIdentities {
 
     private func record(_ arn: String) -> (any Taggable)? {
         let sortKey = SortKey(ignoringCase: String(arn.split(separator: "/").last ?? ""))
-        let candidates: [(any NamedRecord & Taggable)?] = [users[sortKey], roles[sortKey], policies[sortKey], instanceProfiles[sortKey]]
+        let candidates: [(any NamedRecord & Taggable)?] = [
+            users[sortKey], roles[sortKey], policies[sortKey], instanceProfiles[sortKey],
+        ]
         return candidates.compactMap { $0 }.first { self.arn(of: $0) == arn } ?? (try? findProvider(arn))
     }
 }

@@ -10,7 +10,9 @@ package struct PolicySource: Hashable, Sendable {
 
 extension AccountIdentities {
     /// The ARNs of all users and roles.
-    package var principalARNs: [String] { Array(users.all.map { self.arn(of: $0) }) + Array(roles.all.map { self.arn(of: $0) }) }
+    package var principalARNs: [String] {
+        Array(users.all.map { self.arn(of: $0) }) + Array(roles.all.map { self.arn(of: $0) })
+    }
 
     /// Lists the policies of a user or role, in the same order as ``policies(ofUser:)`` and ``policies(ofRole:)``.
     ///
@@ -23,9 +25,13 @@ extension AccountIdentities {
     }
 
     private func sources<Holder: PolicyHolding>(of holder: Holder) -> [PolicySource] {
-        holder.inlinePolicies.map { PolicySource(holderKind: Holder.kindName, holder: holder.name, name: $0.name, arn: nil) }
+        holder.inlinePolicies.map {
+            PolicySource(holderKind: Holder.kindName, holder: holder.name, name: $0.name, arn: nil)
+        }
             + holder.attachedPolicies.map { id in
-                PolicySource(holderKind: Holder.kindName, holder: holder.name, name: record(policyID: id)?.name ?? id, arn: arn(ofPolicy: id))
+                PolicySource(
+                    holderKind: Holder.kindName, holder: holder.name, name: record(policyID: id)?.name ?? id,
+                    arn: arn(ofPolicy: id))
             }
     }
 }

@@ -5,7 +5,9 @@ extension AccountIdentities {
     ///
     /// - Returns: Nil if the policy is missing or corrupt; all access must then be denied.
     package func policy(ofARN arn: String) -> Policy? {
-        guard let record = try? record(ofPolicy: arn), let version = record.versions.first(where: { $0.number == record.defaultVersion }) else {
+        guard let record = try? record(ofPolicy: arn),
+            let version = record.versions.first(where: { $0.number == record.defaultVersion })
+        else {
             return nil
         }
         return try? version.document.policy(for: .identity, arn: self.arn(of: record))

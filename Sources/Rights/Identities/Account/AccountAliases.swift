@@ -4,7 +4,9 @@ extension AccountIdentities {
 
     /// Sets the alias, replacing any existing one.
     package mutating func createAlias(_ alias: String) throws(IdentityFailure) {
-        guard alias != self.alias, try others?.all().contains(where: { $0.alias == alias && $0.account != account }) != true else {
+        guard alias != self.alias,
+            try others?.all().contains(where: { $0.alias == alias && $0.account != account }) != true
+        else {
             throw .alreadyExists("The account alias \(alias) already exists.")
         }
         updateSettingsRecord { $0.alias = alias }

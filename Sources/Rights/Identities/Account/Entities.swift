@@ -39,7 +39,8 @@ extension AccountIdentities {
     /// - Parameter kind: If set, lists only entities of this type.
     /// - Parameter usage: If set, lists only entities that use the policy in this way.
     package func entities(
-        ofPolicy arn: String, _ request: PageRequest, kind: EntityKind? = nil, pathPrefix: String = "/", usage: PolicyUsage? = nil
+        ofPolicy arn: String, _ request: PageRequest, kind: EntityKind? = nil, pathPrefix: String = "/",
+        usage: PolicyUsage? = nil
     ) throws(IdentityFailure) -> Page<PolicyEntity> {
         guard let policy = try record(ofPolicy: arn) else { throw PolicyRecord.missing(arn) }
         let references = [RecordReference.attachment(policy.id), .boundary(policy.id)].filter { reference in
@@ -54,7 +55,9 @@ extension AccountIdentities {
             }.map { PolicyEntity(kind: kind, identity: identity($0)) }
         }
         let all = users(GroupRecord.self, .group) + users(RoleRecord.self, .role) + users(UserRecord.self, .user)
-        return Page(request, of: all.filter { kind == nil || $0.kind == kind }) { SortKey(ignoringCase: "\($0.kind.rawValue) \($0.identity.name)") }
+        return Page(request, of: all.filter { kind == nil || $0.kind == kind }) {
+            SortKey(ignoringCase: "\($0.kind.rawValue) \($0.identity.name)")
+        }
     }
 
     /// - Parameter kinds: The entity types to include; empty means all. AWS managed policies are listed only if they
@@ -66,35 +69,47 @@ extension AccountIdentities {
         func add<Record: NamedRecord>(_ table: Table<Record>) {
             let typePrefix = "\(Record.resourceType) "
             if let start = request.start?.text, start > typePrefix, !start.hasPrefix(typePrefix) { return }
-            let start = request.start.flatMap { $0.text.hasPrefix(typePrefix) ? SortKey(String($0.text.dropFirst(typePrefix.count))) : nil }
+            let start = request.start.flatMap {
+                $0.text.hasPrefix(typePrefix) ? SortKey(String($0.text.dropFirst(typePrefix.count))) : nil
+            }
             records += Array(table.records(after: start).prefix(request.count + 1)) as [any NamedRecord]
         }
         if isWanted(.group) { add(groups) }
         // Local and AWS managed policies cannot share a table, since their names may collide.
         var policies = isWanted(.localPolicy) ? Array(self.policies.all) : []
-        if isWanted(.awsPolicy) { policies += AWSPolicies.all.all.filter { isReferenced(.attachment($0.id)) || isReferenced(.boundary($0.id)) } }
+        if isWanted(.awsPolicy) {
+            policies += AWSPolicies.all.all.filter {
+                isReferenced(.attachment($0.id)) || isReferenced(.boundary($0.id))
+            }
+        }
         records += policies.sorted { $0.listSortKey < $1.listSortKey } as [any NamedRecord]
         if isWanted(.role) { add(roles) }
         if isWanted(.user) { add(users) }
         return Page(request, of: records) { record in
-            SortKey("\(type(of: record).resourceType) \((record as? PolicyRecord)?.listSortKey.text ?? record.sortKey.text)")
+            SortKey(
+                "\(type(of: record).resourceType) \((record as? PolicyRecord)?.listSortKey.text ?? record.sortKey.text)"
+            )
         }.map { detail($0) }
     }
 
     private func detail(_ record: any NamedRecord) -> EntityDetail {
         let entity: EntityDetail.Entity
         switch record {
-        case let record as UserRecord: entity = .user(user(record), groups: record.groups.compactMap { groups[id: $0]?.name }.sorted())
+        case let record as UserRecord:
+            entity = .user(user(record), groups: record.groups.compactMap { groups[id: $0]?.name }.sorted())
         case let record as RoleRecord:
             let role = self.role(record)
             let profiles = instanceProfiles.all.filter { $0.role == record.id }
-            entity = .role(role, profiles: profiles.map { InstanceProfile(identity: identity($0), role: role, tags: $0.tags) })
-        case let record as PolicyRecord: entity = .policy(policy(record), versions: record.versions.reversed().map { version($0, of: record) })
+            entity = .role(
+                role, profiles: profiles.map { InstanceProfile(identity: identity($0), role: role, tags: $0.tags) })
+        case let record as PolicyRecord:
+            entity = .policy(policy(record), versions: record.versions.reversed().map { version($0, of: record) })
         default: entity = .group(identity(record))
         }
         let holder = record as? any PolicyHolding
         return EntityDetail(
-            entity: entity, inlinePolicies: holder?.inlinePolicies.map { .init(name: $0.name, document: $0.document.text) } ?? [],
+            entity: entity,
+            inlinePolicies: holder?.inlinePolicies.map { .init(name: $0.name, document: $0.document.text) } ?? [],
             attachedPolicies: holder.map { attachedRecords(of: $0) }?.map { attached($0) } ?? [])
     }
 }

@@ -2,7 +2,8 @@
 extension AccountIdentities {
     /// The name of the inline policy that disables a user or a role.
     package static let lockPolicyName = "DisabledBySalvage"
-    private static let lockPolicy = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
+    private static let lockPolicy =
+        #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 
     /// The key of the row that records whether the account is disabled.
     package static var settingsRowKey: [UInt8] { RowKey(AccountSettingsRecord()).bytes }
@@ -54,7 +55,8 @@ extension AccountIdentities {
         if isBoundaryMissing { identity.boundary = nil }
         guard dropMissingPolicies(of: &identity) || isBoundaryMissing || isIncomplete else { return nil }
         identity.inlinePolicies.removeAll { $0.name == Self.lockPolicyName }
-        identity.inlinePolicies.append(InlinePolicy(name: Self.lockPolicyName, document: PolicyDocument(Self.lockPolicy)))
+        identity.inlinePolicies.append(
+            InlinePolicy(name: Self.lockPolicyName, document: PolicyDocument(Self.lockPolicy)))
         put(identity)
         return arn(of: identity)
     }

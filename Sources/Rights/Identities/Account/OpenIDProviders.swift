@@ -23,19 +23,26 @@ extension AccountIdentities {
     ) throws(IdentityFailure) -> OpenIDProvider {
         // AWS sends this error without a message.
         guard !url.foldingCase.hasPrefix("http://") else { throw IdentityFailure(.invalidInput, nil) }
-        guard let issuer = Issuer(url: url) else { throw IdentityFailure(.validationError, "Invalid Open ID Connect Provider URL") }
+        guard let issuer = Issuer(url: url) else {
+            throw IdentityFailure(.validationError, "Invalid Open ID Connect Provider URL")
+        }
         try checkThumbprints(thumbprints)
         let tags = try Self.merged(tags, of: OpenIDProviderRecord.self)
-        guard openIDProviders[SortKey(issuer.name)] == nil else { throw .alreadyExists("Provider with url \(url) already exists.") }
+        guard openIDProviders[SortKey(issuer.name)] == nil else {
+            throw .alreadyExists("Provider with url \(url) already exists.")
+        }
         try Quota.openIDProviders.check(openIDProviders.count + 1)
         let record = OpenIDProviderRecord(
-            url: issuer.name, createdAt: now, clientIDs: try Self.adding(clientIDs, to: []), thumbprints: thumbprints, tags: tags,
+            url: issuer.name, createdAt: now, clientIDs: try Self.adding(clientIDs, to: []), thumbprints: thumbprints,
+            tags: tags,
             hasTrailingSlash: issuer.hasTrailingSlash ? true : nil)
         put(record)
         return provider(record)
     }
 
-    package func openIDProvider(_ arn: String) throws(IdentityFailure) -> OpenIDProvider { provider(try findProvider(arn)) }
+    package func openIDProvider(_ arn: String) throws(IdentityFailure) -> OpenIDProvider {
+        provider(try findProvider(arn))
+    }
 
     /// Returns the account's provider for a token's issuer, if there is one.
     package func openIDProvider(ofIssuer url: String) -> OpenIDProvider? {
@@ -46,7 +53,8 @@ extension AccountIdentities {
 
     package var allOpenIDProviders: [OpenIDProvider] { openIDProviders.all.map { provider($0) } }
 
-    package mutating func setThumbprints(_ thumbprints: [String], ofOpenIDProvider arn: String) throws(IdentityFailure) {
+    package mutating func setThumbprints(_ thumbprints: [String], ofOpenIDProvider arn: String) throws(IdentityFailure)
+    {
         var record = try findProvider(arn)
         try checkThumbprints(thumbprints)
         record.thumbprints = thumbprints
@@ -88,12 +96,18 @@ extension AccountIdentities {
     ///
     /// - Parameter missing: Builds the not-found error, for which AWS has two different messages.
     func findProvider(
-        _ arn: String, missing: (String) -> IdentityFailure = { .missing("OpenIDConnect Provider not found for arn \($0)") }
+        _ arn: String,
+        missing: (String) -> IdentityFailure = { .missing("OpenIDConnect Provider not found for arn \($0)") }
     ) throws(IdentityFailure) -> OpenIDProviderRecord {
-        guard arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).count == 6 else { throw .unreadableARN }
+        guard arn.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false).count == 6 else {
+            throw .unreadableARN
+        }
         guard arn.hasPrefix(providerARN("")) else { throw missing(arn) }
         let name = String(arn.dropFirst(providerARN("").count))
-        guard let record = openIDProviders[id: name] ?? (name.hasSuffix("/") ? openIDProviders[id: String(name.dropLast())] : nil) else {
+        guard
+            let record = openIDProviders[id: name]
+                ?? (name.hasSuffix("/") ? openIDProviders[id: String(name.dropLast())] : nil)
+        else {
             throw missing(arn)
         }
         return record
@@ -109,7 +123,8 @@ extension AccountIdentities {
         let url = record.hasTrailingSlash == true ? record.url + "/" : record.url
         return OpenIDProvider(
             arn: providerARN(url), url: url, clientIDs: record.clientIDs, thumbprints: record.thumbprints,
-            keySet: keys?.createdAt == record.createdAt ? keys?.keySet : nil, createdAt: record.createdAt, tags: record.tags)
+            keySet: keys?.createdAt == record.createdAt ? keys?.keySet : nil, createdAt: record.createdAt,
+            tags: record.tags)
     }
 
     private func providerARN(_ url: String) -> String { "arn:\(partition):iam::\(account):oidc-provider/\(url)" }

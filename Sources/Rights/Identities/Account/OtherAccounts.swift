@@ -19,7 +19,9 @@ final class CachedOtherAccounts: OtherAccounts {
 
     init(_ others: any OtherAccounts) { self.others = others }
 
-    func identities(of account: String) throws(IdentityFailure) -> AccountIdentities? { try others.identities(of: account) }
+    func identities(of account: String) throws(IdentityFailure) -> AccountIdentities? {
+        try others.identities(of: account)
+    }
 
     func all() throws(IdentityFailure) -> [AccountIdentities] {
         if let known = cached.withLock({ $0 }) { return known }

@@ -41,7 +41,9 @@ extension AccountIdentities {
     }
 
     /// - Parameter type: The type of the record being tagged.
-    static func merged(_ new: [IAMTag], into old: [IAMTag] = [], of type: any Taggable.Type) throws(IdentityFailure) -> [IAMTag] {
+    static func merged(_ new: [IAMTag], into old: [IAMTag] = [], of type: any Taggable.Type) throws(IdentityFailure)
+        -> [IAMTag]
+    {
         guard !new.contains(where: { $0.key.foldingCase.hasPrefix("aws:") }) else {
             throw IdentityFailure(.invalidInput, "Tag keys beginning with aws: are reserved for system use.")
         }
@@ -57,11 +59,15 @@ extension AccountIdentities {
                 tags.append(tag)
             }
         }
-        guard tags.count <= Quota.tagsMax else { throw IdentityFailure(.limitExceeded, "The number of tags has reached the maximum limit.") }
+        guard tags.count <= Quota.tagsMax else {
+            throw IdentityFailure(.limitExceeded, "The number of tags has reached the maximum limit.")
+        }
         return tags
     }
 
-    private static func normalizedKey(_ key: String, _ type: any Taggable.Type) -> String { type.tagKeysIgnoreCase ? key.lowercased() : key }
+    private static func normalizedKey(_ key: String, _ type: any Taggable.Type) -> String {
+        type.tagKeysIgnoreCase ? key.lowercased() : key
+    }
 
     private func find(_ resource: TaggableResource) throws(IdentityFailure) -> any Taggable {
         switch resource {
@@ -69,7 +75,8 @@ extension AccountIdentities {
         case .role(let name): try find(RoleRecord.self, name)
         case .instanceProfile(let name): try find(InstanceProfileRecord.self, name)
         case .policy(let arn): try findPolicy(arn)
-        case .openIDProvider(let arn): try findProvider(arn) { .missing("OpenId connect Provider \($0) cannot be found.") }
+        case .openIDProvider(let arn):
+            try findProvider(arn) { .missing("OpenId connect Provider \($0) cannot be found.") }
         }
     }
 }

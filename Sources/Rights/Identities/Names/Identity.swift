@@ -53,10 +53,14 @@ extension AccountIdentities {
     }
 
     /// Changes a record's name, path or both. Its ID, keys, memberships and policies are kept.
-    mutating func rename<Record: NamedRecord>(_ type: Record.Type, _ name: String, to newName: String?, path: String?) throws(IdentityFailure) {
+    mutating func rename<Record: NamedRecord>(_ type: Record.Type, _ name: String, to newName: String?, path: String?)
+        throws(IdentityFailure)
+    {
         var record = try find(type, name)
         if let newName {
-            if let other = self[keyPath: Record.table][SortKey(ignoringCase: newName)], other.id != record.id { throw Record.alreadyExists(newName) }
+            if let other = self[keyPath: Record.table][SortKey(ignoringCase: newName)], other.id != record.id {
+                throw Record.alreadyExists(newName)
+            }
             record.name = newName
         }
         if let path { record.path = path }
@@ -65,6 +69,9 @@ extension AccountIdentities {
 
     /// - Parameter pathPrefix: A plain string prefix of the path; it need not end at a slash.
     func page<Record: NamedRecord>(_ type: Record.Type, _ request: PageRequest, pathPrefix: String) -> Page<Record> {
-        Page(request, of: self[keyPath: Record.table].records(after: request.start).filter { $0.path.hasPrefix(pathPrefix) }) { $0.sortKey }
+        Page(
+            request,
+            of: self[keyPath: Record.table].records(after: request.start).filter { $0.path.hasPrefix(pathPrefix) }
+        ) { $0.sortKey }
     }
 }

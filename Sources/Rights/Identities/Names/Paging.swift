@@ -62,7 +62,9 @@ package struct Page<Element: Sendable>: Sendable {
             mapped.append(other)
         }
         let kept = Array(sortKeys.prefix(mapped.count))
-        return Page<Other>(elements: mapped, sortKeys: kept, marker: kept.count == sortKeys.count ? marker : kept.last.map { Marker.make(at: $0) })
+        return Page<Other>(
+            elements: mapped, sortKeys: kept,
+            marker: kept.count == sortKeys.count ? marker : kept.last.map { Marker.make(at: $0) })
     }
 }
 
@@ -70,7 +72,9 @@ package struct Page<Element: Sendable>: Sendable {
 private enum Marker {
     private static let checksumByteCount = 4
 
-    static func make(at sortKey: SortKey) -> String { Base32.encode(Array(sortKey.text.utf8) + checksum(of: sortKey.text)) }
+    static func make(at sortKey: SortKey) -> String {
+        Base32.encode(Array(sortKey.text.utf8) + checksum(of: sortKey.text))
+    }
 
     static func sortKey(in marker: String) -> SortKey? {
         guard let bytes = Base32.decode(marker.utf8), bytes.count >= checksumByteCount else { return nil }

@@ -20,7 +20,8 @@ extension AWSPolicies {
     /// characters.
     private static let effectivePolicies: [PolicyRecord] = [
         policy(
-            "ReadOnlyAccess", id: "ANPAEBQRJMRUNJOVKCUK2", at: 1_423_247_988, version: 182, "Reads settings and metadata, but no secret values.",
+            "ReadOnlyAccess", id: "ANPAEBQRJMRUNJOVKCUK2", at: 1_423_247_988, version: 182,
+            "Reads settings and metadata, but no secret values.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["cloudtrail:Describe*","cloudtrail:Get*","cloudtrail:List*",
             "cloudtrail:LookupEvents","iam:Generate*","iam:Get*","iam:List*","iam:Simulate*","kms:Describe*","kms:Get*","kms:List*","lambda:Get*",
@@ -52,7 +53,8 @@ extension AWSPolicies {
             "ssm:ListResourceComplianceSummaries","ssm:ListResourceDataSync","ssm:ListTagsForResource","sts:GetAccessKeyInfo"],"Resource":"*"}]}
             """#),
         policy(
-            "AWSSecretsManagerClientReadOnlyAccess", id: "ANPAVM55A3HPH25YJBH6C", at: 1_762_373_048, version: 3, "Reads and describes all secrets.",
+            "AWSSecretsManagerClientReadOnlyAccess", id: "ANPAVM55A3HPH25YJBH6C", at: 1_762_373_048, version: 3,
+            "Reads and describes all secrets.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["secretsmanager:GetSecretValue","secretsmanager:DescribeSecret"],
             "Resource":"arn:aws:secretsmanager:*:*:secret:*"},{"Effect":"Allow","Action":["kms:Decrypt"],"Resource":"arn:aws:kms:*:*:key/*",
@@ -68,7 +70,8 @@ extension AWSPolicies {
             "Resource":"*"}]}
             """#),
         policy(
-            "AWSLambda_FullAccess", id: "ANPAW4V7L33VVEHJ6TDLZ", at: 1_605_647_648, version: 7, "Manages functions, and passes any role to them.",
+            "AWSLambda_FullAccess", id: "ANPAW4V7L33VVEHJ6TDLZ", at: 1_605_647_648, version: 7,
+            "Manages functions, and passes any role to them.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kms:DescribeKey","kms:ListAliases","iam:GetPolicy",
             "iam:GetPolicyVersion","iam:GetRole","iam:GetRolePolicy","iam:ListAttachedRolePolicies","iam:ListRolePolicies","iam:ListRoles",
@@ -78,14 +81,16 @@ extension AWSPolicies {
             "Condition":{"StringEquals":{"iam:AWSServiceName":"lambda.amazonaws.com"}}}]}
             """#),
         policy(
-            "AWSLambda_ReadOnlyAccess", id: "ANPALVQL5A3ZR7XPFFGUE", at: 1_605_647_432, version: 5, "Reads functions and the roles that they use.",
+            "AWSLambda_ReadOnlyAccess", id: "ANPALVQL5A3ZR7XPFFGUE", at: 1_605_647_432, version: 5,
+            "Reads functions and the roles that they use.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["kms:ListAliases","iam:GetPolicy","iam:GetPolicyVersion","iam:GetRole",
             "iam:GetRolePolicy","iam:ListAttachedRolePolicies","iam:ListRolePolicies","iam:ListRoles","lambda:Get*","lambda:List*"],
             "Resource":"*"}]}
             """#),
         policy(
-            "AWSLambdaRole", path: "/service-role/", id: "ANPAGEW6VVARPS3BW6HCP", at: 1_423_248_088, version: 1, "Invokes any function.",
+            "AWSLambdaRole", path: "/service-role/", id: "ANPAGEW6VVARPS3BW6HCP", at: 1_423_248_088, version: 1,
+            "Invokes any function.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["lambda:InvokeFunction"],"Resource":"*"}]}
             """#),
@@ -95,7 +100,8 @@ extension AWSPolicies {
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ssm:Describe*","ssm:Get*","ssm:List*"],"Resource":"*"}]}
             """#),
         policy(
-            "AmazonSSMFullAccess", id: "ANPAPHIHEE6USNZZHX3DO", at: 1_432_921_187, version: 4, "Gives full access to Systems Manager.",
+            "AmazonSSMFullAccess", id: "ANPAPHIHEE6USNZZHX3DO", at: 1_432_921_187, version: 4,
+            "Gives full access to Systems Manager.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ssm:*"],"Resource":"*"},{"Effect":"Allow",
             "Action":["iam:CreateServiceLinkedRole"],
@@ -105,7 +111,8 @@ extension AWSPolicies {
             "Resource":"arn:aws:iam::*:role/aws-service-role/ssm.amazonaws.com/AWSServiceRoleForAmazonSSM*"}]}
             """#),
         policy(
-            "AmazonSSMManagedInstanceCore", id: "ANPAEW4OYHTVZVZA2PZZJ", at: 1_552_670_532, version: 2, "Lets a managed instance read parameters.",
+            "AmazonSSMManagedInstanceCore", id: "ANPAEW4OYHTVZVZA2PZZJ", at: 1_552_670_532, version: 2,
+            "Lets a managed instance read parameters.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ssm:DescribeAssociation","ssm:GetDeployablePatchSnapshotForInstance",
             "ssm:GetDocument","ssm:DescribeDocument","ssm:GetManifest","ssm:GetParameter","ssm:GetParameters","ssm:ListAssociations",
@@ -113,7 +120,8 @@ extension AWSPolicies {
             "ssm:UpdateAssociationStatus","ssm:UpdateInstanceAssociationStatus","ssm:UpdateInstanceInformation"],"Resource":"*"}]}
             """#),
         policy(
-            "AWSCloudTrail_ReadOnlyAccess", id: "ANPA4EVT3LKYYM4JD2AJZ", at: 1_655_227_145, version: 1, "Reads the audit trail.",
+            "AWSCloudTrail_ReadOnlyAccess", id: "ANPA4EVT3LKYYM4JD2AJZ", at: 1_655_227_145, version: 1,
+            "Reads the audit trail.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["cloudtrail:Get*","cloudtrail:Describe*","cloudtrail:List*",
             "cloudtrail:LookupEvents"],"Resource":"*"}]}
@@ -129,7 +137,8 @@ extension AWSPolicies {
     /// secrets.
     private static let compatibilityPolicies: [PolicyRecord] = [
         policy(
-            "AWSLambdaVPCAccessExecutionRole", path: "/service-role/", id: "ANPAZGCLWDEMBV7KAGXIO", at: 1_455_232_526, version: 3,
+            "AWSLambdaVPCAccessExecutionRole", path: "/service-role/", id: "ANPAZGCLWDEMBV7KAGXIO", at: 1_455_232_526,
+            version: 3,
             "Lets a function in a VPC manage network interfaces and write logs.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["logs:CreateLogGroup","logs:CreateLogStream","logs:PutLogEvents",
@@ -137,7 +146,8 @@ extension AWSPolicies {
             "ec2:AssignPrivateIpAddresses","ec2:UnassignPrivateIpAddresses"],"Resource":"*"}]}
             """#),
         policy(
-            "AWSLambdaENIManagementAccess", path: "/service-role/", id: "ANPALRBUENG3JP5FHKVB7", at: 1_480_984_647, version: 2,
+            "AWSLambdaENIManagementAccess", path: "/service-role/", id: "ANPALRBUENG3JP5FHKVB7", at: 1_480_984_647,
+            version: 2,
             "Lets a function in a VPC manage network interfaces.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ec2:CreateNetworkInterface","ec2:DescribeNetworkInterfaces",
@@ -151,13 +161,15 @@ extension AWSPolicies {
             "Action":["s3:GetObject","s3:PutObject"],"Resource":"arn:aws:s3:::*"}]}
             """#),
         policy(
-            "AWSXRayDaemonWriteAccess", id: "ANPAWDG4A54J4KGUTPTW7", at: 1_535_497_233, version: 2, "Writes traces to X-Ray.",
+            "AWSXRayDaemonWriteAccess", id: "ANPAWDG4A54J4KGUTPTW7", at: 1_535_497_233, version: 2,
+            "Writes traces to X-Ray.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["xray:PutTraceSegments","xray:PutTelemetryRecords",
             "xray:GetSamplingRules","xray:GetSamplingTargets","xray:GetSamplingStatisticSummaries"],"Resource":"*"}]}
             """#),
         policy(
-            "AWSXrayWriteOnlyAccess", id: "ANPAVKPUECO4X3ZSNENH2", at: 1_480_616_393, version: 2, "Writes traces to X-Ray.",
+            "AWSXrayWriteOnlyAccess", id: "ANPAVKPUECO4X3ZSNENH2", at: 1_480_616_393, version: 2,
+            "Writes traces to X-Ray.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["xray:PutTraceSegments","xray:PutTelemetryRecords",
             "xray:GetSamplingRules","xray:GetSamplingTargets","xray:GetSamplingStatisticSummaries"],"Resource":"*"}]}
@@ -170,7 +182,8 @@ extension AWSPolicies {
             "Action":["logs:CreateLogStream","logs:PutLogEvents"],"Resource":"arn:aws:logs:*:*:log-group:/aws/lambda-insights:*"}]}
             """#),
         policy(
-            "AmazonECSTaskExecutionRolePolicy", path: "/service-role/", id: "ANPAZPE3WVQW6NHOK26I7", at: 1_510_858_102, version: 1,
+            "AmazonECSTaskExecutionRolePolicy", path: "/service-role/", id: "ANPAZPE3WVQW6NHOK26I7", at: 1_510_858_102,
+            version: 1,
             "Lets an ECS task pull images and write logs.",
             #"""
             {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["ecr:GetAuthorizationToken","ecr:BatchCheckLayerAvailability",
@@ -192,5 +205,7 @@ extension AccountIdentities {
         return AWSPolicies.recent.first { $0.id == id }?.name
     }
 
-    private func useCount(of policy: PolicyRecord) -> Int { count(.attachment(policy.id)) + count(.boundary(policy.id)) }
+    private func useCount(of policy: PolicyRecord) -> Int {
+        count(.attachment(policy.id)) + count(.boundary(policy.id))
+    }
 }

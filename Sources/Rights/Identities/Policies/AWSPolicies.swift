@@ -8,13 +8,17 @@ enum AWSPolicies {
 
     static let all: Table<PolicyRecord> = {
         var table = Table<PolicyRecord>()
-        let first = [administratorAccess, powerUserAccess, secretsManagerReadWrite, iamFullAccess, iamReadOnlyAccess, lambdaBasicExecution]
+        let first = [
+            administratorAccess, powerUserAccess, secretsManagerReadWrite, iamFullAccess, iamReadOnlyAccess,
+            lambdaBasicExecution,
+        ]
         for record in first + recent { table.put(record, byteCount: 0) }
         return table
     }()
 
     private static let administratorAccess = policy(
-        "AdministratorAccess", id: "ANPAIWMBCKSKIEE64ZLYK", at: 1_423_247_986, version: 1, "Provides full access to AWS services and resources.",
+        "AdministratorAccess", id: "ANPAIWMBCKSKIEE64ZLYK", at: 1_423_247_986, version: 1,
+        "Provides full access to AWS services and resources.",
         #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"#)
 
     private static let powerUserAccess = policy(
@@ -50,7 +54,8 @@ enum AWSPolicies {
         """#)
 
     private static let iamFullAccess = policy(
-        "IAMFullAccess", id: "ANPAI7XKCFMBPM3QQRRVQ", at: 1_423_248_038, version: 2, "Provides full access to IAM via the AWS Management Console.",
+        "IAMFullAccess", id: "ANPAI7XKCFMBPM3QQRRVQ", at: 1_423_248_038, version: 2,
+        "Provides full access to IAM via the AWS Management Console.",
         #"""
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["iam:*","organizations:DescribeAccount",
         "organizations:DescribeOrganization","organizations:DescribeOrganizationalUnit","organizations:DescribePolicy",
@@ -69,7 +74,8 @@ enum AWSPolicies {
 
     /// This policy grants nothing here, but nearly every function's role has it.
     private static let lambdaBasicExecution = policy(
-        "AWSLambdaBasicExecutionRole", path: "/service-role/", id: "ANPAJNCQGXC42545SKXIK", at: 1_428_591_823, version: 1,
+        "AWSLambdaBasicExecutionRole", path: "/service-role/", id: "ANPAJNCQGXC42545SKXIK", at: 1_428_591_823,
+        version: 1,
         "Provides write permissions to CloudWatch Logs.",
         #"""
         {"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["logs:CreateLogGroup","logs:CreateLogStream","logs:PutLogEvents"],
@@ -77,10 +83,12 @@ enum AWSPolicies {
         """#)
 
     static func policy(
-        _ name: String, path: String = "/", id: String, at time: Int64, version: Int, _ description: String, _ document: String
+        _ name: String, path: String = "/", id: String, at time: Int64, version: Int, _ description: String,
+        _ document: String
     ) -> PolicyRecord {
         PolicyRecord(
             name: name, path: path, id: id, createdAt: time, description: description,
-            versions: [.init(number: version, createdAt: time, document: PolicyDocument(document))], defaultVersion: version, newestVersion: version)
+            versions: [.init(number: version, createdAt: time, document: PolicyDocument(document))],
+            defaultVersion: version, newestVersion: version)
     }
 }

@@ -20,7 +20,9 @@ extension AccountIdentities {
     package mutating func detachPolicy(_ arn: String, from holder: PolicyHolder) throws(IdentityFailure) {
         let policy = try self.record(ofPolicy: arn)
         var record = try find(holder)
-        guard let position = record.attachedPolicies.firstIndex(where: { $0 == policy?.id }) else { throw PolicyRecord.missing(arn) }
+        guard let position = record.attachedPolicies.firstIndex(where: { $0 == policy?.id }) else {
+            throw PolicyRecord.missing(arn)
+        }
         record.attachedPolicies.remove(at: position)
         put(record)
     }
@@ -69,7 +71,9 @@ extension AccountIdentities {
     /// Resolves a boundary policy's ARN to its unique ID.
     func boundaryID(_ arn: String) throws(IdentityFailure) -> String {
         guard isPolicyARN(arn) else { throw IdentityFailure(.invalidInput, "ARN \(arn) is not valid.") }
-        guard let policy = try record(ofPolicy: arn) else { throw .missing("Scope ARN: \(arn) does not exist or is not attachable.") }
+        guard let policy = try record(ofPolicy: arn) else {
+            throw .missing("Scope ARN: \(arn) does not exist or is not attachable.")
+        }
         return policy.id
     }
 }

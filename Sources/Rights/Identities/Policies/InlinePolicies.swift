@@ -1,7 +1,9 @@
 /// Policies that belong to one user, group or role (iam-api.md 6.1).
 extension AccountIdentities {
     /// Adds an inline policy, replacing any with the same name.
-    package mutating func putInlinePolicy(_ name: String, _ document: String, on holder: PolicyHolder) throws(IdentityFailure) {
+    package mutating func putInlinePolicy(_ name: String, _ document: String, on holder: PolicyHolder)
+        throws(IdentityFailure)
+    {
         var record = try find(holder)
         let policy = InlinePolicy(name: name, document: try PolicyDocument(identityPolicy: document))
         var policies = record.inlinePolicies.filter { $0.name != name }
@@ -10,7 +12,9 @@ extension AccountIdentities {
         let kind = type(of: record)
         let documents = policies.map(\.document)
         guard documents.reduce(0, { $0 + $1.characterCount }) <= kind.inlinePolicySizeMax else {
-            throw IdentityFailure(.limitExceeded, "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.kindName) \(record.name)")
+            throw IdentityFailure(
+                .limitExceeded,
+                "Maximum policy size of \(kind.inlinePolicySizeMax) bytes exceeded for \(kind.kindName) \(record.name)")
         }
         guard documents.fitsInRecord else { throw .documentsTooLong }
         record.inlinePolicies = policies.sorted { SortKey($0.name) < SortKey($1.name) }
@@ -18,7 +22,9 @@ extension AccountIdentities {
     }
 
     /// - Returns: The holder's and the policy's names as stored, and the document.
-    package func inlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) -> (holder: String, name: String, document: String) {
+    package func inlinePolicy(_ name: String, on holder: PolicyHolder) throws(IdentityFailure) -> (
+        holder: String, name: String, document: String
+    ) {
         let record = try find(holder)
         let policy = record.inlinePolicies[try position(of: name, on: record)]
         return (record.name, policy.name, policy.document.text)
@@ -30,7 +36,9 @@ extension AccountIdentities {
         put(record)
     }
 
-    package func inlinePolicyNames(on holder: PolicyHolder, _ request: PageRequest) throws(IdentityFailure) -> Page<String> {
+    package func inlinePolicyNames(on holder: PolicyHolder, _ request: PageRequest) throws(IdentityFailure) -> Page<
+        String
+    > {
         Page(request, of: try find(holder).inlinePolicies.map(\.name)) { SortKey($0) }
     }
 

@@ -28,14 +28,17 @@ package enum PolicyUsage: String, CaseIterable, Sendable {
 /// Managed policies (iam-api.md 6.2). They are identified by ARN, ignoring case.
 extension AccountIdentities {
     package mutating func createPolicy(
-        _ name: String, path: String = "/", document: String, description: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
+        _ name: String, path: String = "/", document: String, description: String? = nil, tags: [IAMTag] = [],
+        id: String, at now: Int64
     ) throws(IdentityFailure) -> ManagedPolicy {
         let tags = try Self.merged(tags, of: PolicyRecord.self)
         let document = try validatedVersionDocument(document)
         try checkCanCreate(PolicyRecord.self, name)
         let record = PolicyRecord(
-            name: name, path: path, id: id, createdAt: now, description: description?.isEmpty == true ? nil : description,
-            versions: [.init(number: 1, createdAt: now, document: document)], defaultVersion: 1, newestVersion: 1, tags: tags)
+            name: name, path: path, id: id, createdAt: now,
+            description: description?.isEmpty == true ? nil : description,
+            versions: [.init(number: 1, createdAt: now, document: document)], defaultVersion: 1, newestVersion: 1,
+            tags: tags)
         put(record)
         return policy(record)
     }
@@ -48,7 +51,8 @@ extension AccountIdentities {
     /// - Parameter onlyAttached: Lists only policies that are in use, whether attached or as a boundary.
     /// - Parameter usage: Lists only policies that are used in this way.
     package func policies(
-        _ request: PageRequest, scope: PolicyScope = .all, pathPrefix: String = "/", onlyAttached: Bool = false, usage: PolicyUsage? = nil
+        _ request: PageRequest, scope: PolicyScope = .all, pathPrefix: String = "/", onlyAttached: Bool = false,
+        usage: PolicyUsage? = nil
     ) -> Page<ManagedPolicy> {
         func matchesFilter(_ record: PolicyRecord) -> Bool {
             let isAttached = isReferenced(.attachment(record.id))
@@ -74,7 +78,9 @@ extension AccountIdentities {
                 if remaining == 0 { break }
             }
         }
-        return Page(request, of: matching.sorted { $0.listSortKey < $1.listSortKey }) { $0.listSortKey }.map { policy($0) }
+        return Page(request, of: matching.sorted { $0.listSortKey < $1.listSortKey }) { $0.listSortKey }.map {
+            policy($0)
+        }
     }
 
     /// Deletes a policy, which must be unused and have only one version.
@@ -94,7 +100,8 @@ extension AccountIdentities {
 
     func policy(_ record: PolicyRecord) -> ManagedPolicy {
         ManagedPolicy(
-            identity: identity(record), defaultVersion: PolicyVersion.id(record.defaultVersion), attachmentCount: count(.attachment(record.id)),
+            identity: identity(record), defaultVersion: PolicyVersion.id(record.defaultVersion),
+            attachmentCount: count(.attachment(record.id)),
             boundaryCount: count(.boundary(record.id)), updatedAt: record.versions.last?.createdAt ?? record.createdAt,
             description: record.description, tags: record.tags)
     }
@@ -103,7 +110,9 @@ extension AccountIdentities {
 
     /// Finds one of the account's own policies by ARN. Only these can be changed.
     func findPolicy(_ arn: String) throws(IdentityFailure) -> PolicyRecord {
-        guard let record = try record(ofPolicy: arn), policies[id: record.id] != nil else { throw PolicyRecord.missing(arn) }
+        guard let record = try record(ofPolicy: arn), policies[id: record.id] != nil else {
+            throw PolicyRecord.missing(arn)
+        }
         return record
     }
 

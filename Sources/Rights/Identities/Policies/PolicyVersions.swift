@@ -17,7 +17,9 @@ extension AccountIdentities {
         let document = try validatedVersionDocument(document)
         guard record.versions.count < Quota.versionsPerPolicyMax else {
             throw IdentityFailure(
-                .limitExceeded, "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version.")
+                .limitExceeded,
+                "A managed policy can have up to 5 versions. Before you create a new version, you must delete an existing version."
+            )
         }
         guard (record.versions.map(\.document) + [document]).fitsInRecord else { throw .documentsTooLong }
         record.newestVersion += 1
@@ -67,12 +69,15 @@ extension AccountIdentities {
 
     func version(_ version: PolicyRecord.Version, of record: PolicyRecord) -> PolicyVersion {
         PolicyVersion(
-            id: PolicyVersion.id(version.number), isDefault: version.number == record.defaultVersion, createdAt: version.createdAt,
+            id: PolicyVersion.id(version.number), isDefault: version.number == record.defaultVersion,
+            createdAt: version.createdAt,
             document: version.document.text)
     }
 
     private func find(_ id: String, of arn: String) throws(IdentityFailure) -> (PolicyRecord, Int) {
-        guard let record = try record(ofPolicy: arn), let position = record.versions.firstIndex(where: { PolicyVersion.id($0.number) == id }) else {
+        guard let record = try record(ofPolicy: arn),
+            let position = record.versions.firstIndex(where: { PolicyVersion.id($0.number) == id })
+        else {
             throw .missing("Policy \(arn) version \(id) does not exist or is not attachable.")
         }
         return (record, position)
@@ -87,5 +92,7 @@ extension AccountIdentities {
 }
 
 extension IdentityFailure {
-    static func notAttachable(_ arn: String) -> IdentityFailure { .missing("Policy \(arn) does not exist or is not attachable.") }
+    static func notAttachable(_ arn: String) -> IdentityFailure {
+        .missing("Policy \(arn) does not exist or is not attachable.")
+    }
 }

@@ -20,9 +20,13 @@ package struct RowPolicies {
             }
         guard let record else { return nil }
         resource = "\(type(of: record).resourceType)\(record.path)\(record.name)"
-        for inline in (record as? any PolicyHolding)?.inlinePolicies ?? [] { add(inline.document, .identity, "the inline policy \(inline.name)") }
+        for inline in (record as? any PolicyHolding)?.inlinePolicies ?? [] {
+            add(inline.document, .identity, "the inline policy \(inline.name)")
+        }
         if let role = record as? RoleRecord { add(role.trustPolicy, .trust, "the trust policy") }
-        if let managed = record as? PolicyRecord, let version = managed.versions.first(where: { $0.number == managed.defaultVersion }) {
+        if let managed = record as? PolicyRecord,
+            let version = managed.versions.first(where: { $0.number == managed.defaultVersion })
+        {
             add(version.document, .identity, "the default version")
         }
     }

@@ -25,7 +25,9 @@ extension AccountIdentities {
         page(InstanceProfileRecord.self, request, pathPrefix: pathPrefix).map { instanceProfile($0) }
     }
 
-    package func instanceProfiles(ofRole name: String, _ request: PageRequest) throws(IdentityFailure) -> Page<InstanceProfile> {
+    package func instanceProfiles(ofRole name: String, _ request: PageRequest) throws(IdentityFailure) -> Page<
+        InstanceProfile
+    > {
         let role = try find(RoleRecord.self, name)
         let records = instanceProfiles.records(after: request.start).filter { $0.role == role.id }
         return Page(request, of: records) { $0.sortKey }.map { instanceProfile($0) }
@@ -48,12 +50,15 @@ extension AccountIdentities {
     package mutating func removeRole(_ roleName: String, fromInstanceProfile name: String) throws(IdentityFailure) {
         var record = try find(InstanceProfileRecord.self, name)
         let role = try find(RoleRecord.self, roleName)
-        guard record.role == role.id else { throw .missing("Role \(roleName) in Instance Profile \(name) cannot be found.") }
+        guard record.role == role.id else {
+            throw .missing("Role \(roleName) in Instance Profile \(name) cannot be found.")
+        }
         record.role = nil
         put(record)
     }
 
     func instanceProfile(_ record: InstanceProfileRecord) -> InstanceProfile {
-        InstanceProfile(identity: identity(record), role: record.role.flatMap { roles[id: $0] }.map { role($0) }, tags: record.tags)
+        InstanceProfile(
+            identity: identity(record), role: record.role.flatMap { roles[id: $0] }.map { role($0) }, tags: record.tags)
     }
 }

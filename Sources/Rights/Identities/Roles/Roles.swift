@@ -17,14 +17,16 @@ extension AccountIdentities {
     package static let sessionDurationDefault = 3_600
 
     package mutating func createRole(
-        _ name: String, path: String = "/", trustPolicy: String, description: String? = nil, maxSessionDuration: Int = sessionDurationDefault,
+        _ name: String, path: String = "/", trustPolicy: String, description: String? = nil,
+        maxSessionDuration: Int = sessionDurationDefault,
         boundary: String? = nil, tags: [IAMTag] = [], id: String, at now: Int64
     ) throws(IdentityFailure) -> Role {
         let tags = try Self.merged(tags, of: RoleRecord.self)
         let trustPolicy = try validatedTrustPolicy(trustPolicy)
         try checkCanCreate(RoleRecord.self, name)
         let record = RoleRecord(
-            name: name, path: path, id: id, createdAt: now, trustPolicy: trustPolicy, description: description?.isEmpty == true ? nil : description,
+            name: name, path: path, id: id, createdAt: now, trustPolicy: trustPolicy,
+            description: description?.isEmpty == true ? nil : description,
             maxSessionDuration: maxSessionDuration, boundary: try boundary.map(boundaryID), tags: tags)
         put(record)
         return role(record)
@@ -37,7 +39,9 @@ extension AccountIdentities {
     }
 
     /// Updates the fields that are not nil.
-    package mutating func updateRole(_ name: String, description: String? = nil, maxSessionDuration: Int? = nil) throws(IdentityFailure) -> Role {
+    package mutating func updateRole(_ name: String, description: String? = nil, maxSessionDuration: Int? = nil)
+        throws(IdentityFailure) -> Role
+    {
         var record = try find(RoleRecord.self, name)
         if let description { record.description = description.isEmpty ? nil : description }
         if let maxSessionDuration { record.maxSessionDuration = maxSessionDuration }

@@ -6,10 +6,13 @@ package import Policies
 extension AccountIdentities {
     func validatedTrustPolicy(_ text: String) throws(IdentityFailure) -> PolicyDocument {
         let quota: Quota
-        do throws(PolicyError) { quota = try Policy(text, for: .trust).forSignIn == nil ? .trustPolicySize : .signInTrustPolicySize } catch {
+        do throws(PolicyError) {
+            quota = try Policy(text, for: .trust).forSignIn == nil ? .trustPolicySize : .signInTrustPolicySize
+        } catch {
             throw IdentityFailure(error)
         }
-        let document = PolicyDocument(try PolicyText.replacingPrincipals(in: text) { name throws(IdentityFailure) in try id(ofTrusted: name) })
+        let document = PolicyDocument(
+            try PolicyText.replacingPrincipals(in: text) { name throws(IdentityFailure) in try id(ofTrusted: name) })
         guard PolicyText.countedCharacters(of: text) <= quota.max, [document].fitsInRecord else { throw quota.exceeded }
         return document
     }
@@ -19,7 +22,9 @@ extension AccountIdentities {
         var owner = self
         if let others, fields.count > 4, fields[4] != account {
             // Treat a missing account as one without principals.
-            owner = try others.identities(of: String(fields[4])) ?? AccountIdentities(account: String(fields[4]), partition: partition)
+            owner =
+                try others.identities(of: String(fields[4]))
+                ?? AccountIdentities(account: String(fields[4]), partition: partition)
         }
         do throws(PolicyError) { return try owner.principalID(arn) } catch { throw IdentityFailure(error) }
     }
@@ -34,7 +39,9 @@ extension AccountIdentities {
     }
 
     /// Returns the ARN of the account's user or role with this unique ID, if any.
-    package func principalARN(_ id: String) -> String? { users[id: id].map { arn(of: $0) } ?? roles[id: id].map { arn(of: $0) } }
+    package func principalARN(_ id: String) -> String? {
+        users[id: id].map { arn(of: $0) } ?? roles[id: id].map { arn(of: $0) }
+    }
 
     /// Resolves the ARN of one of the account's users or roles to its unique ID.
     ///
@@ -74,7 +81,8 @@ package struct ExposedRole: Sendable {
 
     /// - Returns: Nil if the role is not exposed. A corrupt row or policy allows nobody, so it also gives nil.
     package init?(row content: [UInt8]) {
-        guard let record = RowCoding.decode(RoleRecord.self, content), let exposure = try? record.trustPolicy.policy(for: .trust).trustExposure
+        guard let record = RowCoding.decode(RoleRecord.self, content),
+            let exposure = try? record.trustPolicy.policy(for: .trust).trustExposure
         else { return nil }
         name = record.name
         path = record.path

@@ -32,7 +32,9 @@ package struct SimulationResult: Hashable, Sendable {
         case explicitDeny
 
         package init(strictestOf decisions: [Decision]) {
-            self = decisions.contains(.explicitDeny) ? .explicitDeny : decisions.contains(.implicitDeny) ? .implicitDeny : .allowed
+            self =
+                decisions.contains(.explicitDeny)
+                ? .explicitDeny : decisions.contains(.implicitDeny) ? .implicitDeny : .allowed
         }
     }
 
@@ -73,10 +75,14 @@ package struct SimulationResult: Hashable, Sendable {
 extension AccountIdentities {
     /// Runs the simulation, ending the page early if its ``SimulationBudget`` runs out. Can take a second, so do not
     /// call it on an event loop.
-    package func simulate(_ simulation: Simulation, _ request: PageRequest) throws(IdentityFailure) -> Page<SimulationResult> {
+    package func simulate(_ simulation: Simulation, _ request: PageRequest) throws(IdentityFailure) -> Page<
+        SimulationResult
+    > {
         let evaluator = try SimulationEvaluator(simulation, in: self)
         // Results follow the order of the actions, so use ascending fixed-width numbers as sort keys.
-        let numbered = simulation.actions.indices.map { (number: String(1_000_000 + $0), action: simulation.actions[$0]) }
+        let numbered = simulation.actions.indices.map {
+            (number: String(1_000_000 + $0), action: simulation.actions[$0])
+        }
         let actions = Page(request, of: numbered) { SortKey($0.number) }
         var budget = SimulationBudget()
         let page = actions.prefix { evaluator.result(of: $0.action, &budget) }

@@ -8,10 +8,11 @@ struct SimulationEvaluator: Sendable {
         let policy: Policy
         private let ranges: [StatementRange]
 
-        init(_ name: String, _ policy: Policy, text: String) { 
-        self.name = name
-        self.policy = policy
-        ranges = StatementRange.all(in: text) }
+        init(_ name: String, _ policy: Policy, text: String) {
+            self.name = name
+            self.policy = policy
+            ranges = StatementRange.all(in: text)
+        }
 
         func statement(_ number: Int) -> SimulationResult.Statement {
             SimulationResult.Statement(policy: name, range: ranges.indices.contains(number) ? ranges[number] : nil)
@@ -29,7 +30,9 @@ struct SimulationEvaluator: Sendable {
     private let context: [String: ContextValue]
 
     init(_ simulation: Simulation, in account: AccountIdentities) throws(IdentityFailure) {
-        var principal = try simulation.principal.map { arn throws(IdentityFailure) in try SimulatedPrincipal(arn, in: account) } ?? SimulatedPrincipal()
+        var principal =
+            try simulation.principal.map { arn throws(IdentityFailure) in try SimulatedPrincipal(arn, in: account) }
+            ?? SimulatedPrincipal()
         for (position, document) in simulation.documents.enumerated() {
             let policy = try Self.policy(document, "Policy input list item \(position + 1)")
             principal.sources.append(Source("PolicyInputList.\(position + 1)", policy, text: document))
@@ -38,7 +41,8 @@ struct SimulationEvaluator: Sendable {
         if !simulation.boundaries.isEmpty {
             boundaries = []
             for (position, document) in simulation.boundaries.enumerated() {
-                boundaries?.append(try Self.policy(document, "Permissions boundary policy input list item \(position + 1)"))
+                boundaries?.append(
+                    try Self.policy(document, "Permissions boundary policy input list item \(position + 1)"))
             }
         }
         sources = principal.sources
@@ -46,13 +50,22 @@ struct SimulationEvaluator: Sendable {
         let boundarySet = boundaries.map { PolicySet($0) }
         policies = CallerPolicies(identity: PolicySet(sources.map(\.policy)), permissionsBoundary: boundarySet)
         self.boundaryPolicies = boundarySet.map { CallerPolicies(identity: $0) }
-        caller = .identity(arn: simulation.caller ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/", id: principal.id)
+        caller = .identity(
+            arn: simulation.caller ?? principal.arn ?? "arn:\(account.partition):iam::\(account.account):user/",
+            id: principal.id)
         context = simulation.context.merging(principal.contextValues) { given, _ in given }
 
-        let owner = simulation.resourceOwner.map { String($0.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "") }
-        resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map { text throws(IdentityFailure) in
-            let name = text == "*" ? ResourceName.any(in: account.account) : ResourceName(arn: text, owner: owner ?? account.account)
-            guard let name else { throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).") }
+        let owner = simulation.resourceOwner.map {
+            String($0.split(separator: ":", omittingEmptySubsequences: false).dropFirst(4).first ?? "")
+        }
+        resources = try (simulation.resources.isEmpty ? ["*"] : simulation.resources).map {
+            text throws(IdentityFailure) in
+            let name =
+                text == "*"
+                ? ResourceName.any(in: account.account) : ResourceName(arn: text, owner: owner ?? account.account)
+            guard let name else {
+                throw IdentityFailure(.invalidInput, "ResourceNames are not in a valid ARN format: \(text).")
+            }
             return (text, name)
         }
         do throws(PolicyError) {
@@ -88,7 +101,8 @@ struct SimulationEvaluator: Sendable {
         of action: String, on resource: ResourceName, _ text: String, _ budget: inout SimulationBudget
     ) -> SimulationResult.ResourceResult {
         let request = AccessRequest(caller: caller, action: Action(action), resource: resource)
-        let explanation = policies.explain(request, resourcePolicy: resourcePolicy?.policy, steps: budget.steps, context: value)
+        let explanation = policies.explain(
+            request, resourcePolicy: resourcePolicy?.policy, steps: budget.steps, context: value)
         if explanation.decision == .tooCostly { budget.isDecisionTooCostly = true }
         let decision: SimulationResult.Decision =
             switch explanation.decision {
@@ -101,15 +115,20 @@ struct SimulationEvaluator: Sendable {
             return statement.isAllow == (decision == .allowed) && statement.reference.kind != .permissionsBoundary
         }
         // `failedCondition` has the form "operator key"; keep only the key.
-        let unmet = explanation.statements.compactMap { $0.failedCondition?.split(separator: " ", maxSplits: 1).last.map { String($0) } }
+        let unmet = explanation.statements.compactMap {
+            $0.failedCondition?.split(separator: " ", maxSplits: 1).last.map { String($0) }
+        }
         budget.steps.take(unmet.reduce(0) { $0 + 16 * $1.utf8.count })
         return SimulationResult.ResourceResult(
             resource: text, decision: decision,
             statements: deciding.map(\.reference).compactMap { reference in
-                (reference.kind == .resource ? resourcePolicy : sources[reference.position.policy])?.statement(reference.position.statement)
+                (reference.kind == .resource ? resourcePolicy : sources[reference.position.policy])?.statement(
+                    reference.position.statement)
             },
             crossAccountDecisions: resource.account == accountID
-                ? nil : SimulationResult.CrossAccountDecisions(identity: explanation.decision(by: .identity), resource: explanation.decision(by: .resource)),
+                ? nil
+                : SimulationResult.CrossAccountDecisions(
+                    identity: explanation.decision(by: .identity), resource: explanation.decision(by: .resource)),
             missingKeys: Set(unmet.filter { context[$0.lowercased()] == nil }).sorted(),
             isWithinBoundary: boundaryPolicies?.decide(request, context: value).isAllowed)
     }
@@ -128,7 +147,9 @@ struct SimulationEvaluator: Sendable {
 extension Explanation {
     /// The decision that the policies of one kind yield on their own.
     fileprivate func decision(by kind: PolicyKind) -> SimulationResult.Decision {
-        let applying = statements.filter { if case .applies = $0.applicability { $0.reference.kind == kind } else { false } }
+        let applying = statements.filter {
+            if case .applies = $0.applicability { $0.reference.kind == kind } else { false }
+        }
         return applying.isEmpty ? .implicitDeny : applying.allSatisfy(\.isAllow) ? .allowed : .explicitDeny
     }
 }
@@ -152,7 +173,8 @@ struct SimulatedPrincipal {
         }
         let parts = fields.last?.split(separator: "/") ?? []
         guard let name = parts.last, parts.count > 1 else {
-            throw IdentityFailure(.invalidInput, "Invalid Entity Arn: \(arn) does not clearly define entity type and name.")
+            throw IdentityFailure(
+                .invalidInput, "Invalid Entity Arn: \(arn) does not clearly define entity type and name.")
         }
         let sortKey = SortKey(ignoringCase: String(name))
         var holders: [any PolicyHolding] = []
@@ -173,26 +195,35 @@ struct SimulatedPrincipal {
         id = holder.id
         contextValues["aws:principalarn"] = .text(arn)
         contextValues["aws:principalaccount"] = .text(account.account)
-        for tag in account.tags(ofPrincipal: holder.id) { contextValues["aws:principaltag/\(tag.key.lowercased())"] = .text(tag.value) }
+        for tag in account.tags(ofPrincipal: holder.id) {
+            contextValues["aws:principaltag/\(tag.key.lowercased())"] = .text(tag.value)
+        }
         do throws(PolicyError) {
             for holder in holders { sources += try Self.sources(of: holder, in: account) }
-            boundary = try (holder as? any BoundaryHolding)?.boundary.map { id throws(PolicyError) in try account.parsedPolicy(withID: id) }
+            boundary = try (holder as? any BoundaryHolding)?.boundary.map { id throws(PolicyError) in
+                try account.parsedPolicy(withID: id)
+            }
         } catch {
             throw IdentityFailure(.serviceFailure, nil)
         }
     }
 
     /// Inline policies are named after their holder's kind and name.
-    private static func sources(of holder: any PolicyHolding, in account: AccountIdentities) throws(PolicyError) -> [SimulationEvaluator.Source] {
+    private static func sources(of holder: any PolicyHolding, in account: AccountIdentities) throws(PolicyError)
+        -> [SimulationEvaluator.Source]
+    {
         var sources: [SimulationEvaluator.Source] = []
         for policy in holder.inlinePolicies {
             let name = "\(type(of: holder).kindName)_\(holder.name)_\(policy.name)"
-            sources.append(SimulationEvaluator.Source(name, try policy.document.policy(for: .identity), text: policy.document.text))
+            sources.append(
+                SimulationEvaluator.Source(name, try policy.document.policy(for: .identity), text: policy.document.text)
+            )
         }
         for id in holder.attachedPolicies {
             let record = account.record(policyID: id)
             let text = record?.versions.first { $0.number == record?.defaultVersion }?.document.text
-            sources.append(SimulationEvaluator.Source(record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
+            sources.append(
+                SimulationEvaluator.Source(record?.name ?? id, try account.parsedPolicy(withID: id), text: text ?? ""))
         }
         return sources
     }

@@ -22,7 +22,9 @@ package struct StatementRange: Hashable, Sendable {
         var isInString = false
         var isEscaped = false
         for scalar in document.unicodeScalars {
-            position = scalar == "\n" ? Position(line: position.line + 1) : Position(line: position.line, column: position.column + 1)
+            position =
+                scalar == "\n"
+                ? Position(line: position.line + 1) : Position(line: position.line, column: position.column + 1)
             if isInString {
                 isInString = isEscaped || scalar != "\""
                 isEscaped = !isEscaped && scalar == "\\"
@@ -32,9 +34,10 @@ package struct StatementRange: Hashable, Sendable {
             case "\"": isInString = true
             case "{", "[":
                 depth += 1
-                if depth == 2 { 
-                start = position
-                statementDepth = scalar == "[" ? 3 : 2 }
+                if depth == 2 {
+                    start = position
+                    statementDepth = scalar == "[" ? 3 : 2
+                }
             case "}", "]":
                 if depth == statementDepth {
                     ranges.append(StatementRange(start: start, end: position))

@@ -103,7 +103,9 @@ protocol PolicyHolding: NamedRecord {
 
 extension PolicyHolding {
     static var resourceType: String { kindName }
-    static func missing(_ name: String) -> IdentityFailure { .missing("The \(kindName) with name \(name) cannot be found.") }
+    static func missing(_ name: String) -> IdentityFailure {
+        .missing("The \(kindName) with name \(name) cannot be found.")
+    }
 }
 
 /// A record that can have a permissions boundary: a user or a role.
@@ -113,7 +115,9 @@ protocol BoundaryHolding: PolicyHolding {
 }
 
 extension BoundaryHolding {
-    var policyReferences: [RecordReference] { attachedPolicies.map { .attachment($0) } + (boundary.map { [.boundary($0)] } ?? []) }
+    var policyReferences: [RecordReference] {
+        attachedPolicies.map { .attachment($0) } + (boundary.map { [.boundary($0)] } ?? [])
+    }
 }
 
 protocol Taggable: IdentityRecord {

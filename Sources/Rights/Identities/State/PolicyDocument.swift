@@ -18,7 +18,9 @@ final class PolicyDocument: Codable, Equatable, Sendable {
         try container.encode(text)
     }
 
-    static func == (left: PolicyDocument, right: PolicyDocument) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
+    static func == (left: PolicyDocument, right: PolicyDocument) -> Bool {
+        left.text.utf8.elementsEqual(right.text.utf8)
+    }
 
     /// Returns the parsed policy. The cache ignores the arguments: a document belongs to one record, so they never
     /// vary.

@@ -8,7 +8,9 @@ struct UserRecord: BoundaryHolding, Taggable {
     static let attachmentQuota = Quota.attachedPoliciesPerUser
     static let inlinePolicySizeMax = Quota.userPolicySizeMax
     static let tagKeysIgnoreCase = true
-    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("User with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure {
+        .alreadyExists("User with name \(name) already exists.")
+    }
 
     var name: String
     var path: String
@@ -49,7 +51,9 @@ struct GroupRecord: PolicyHolding {
     static let quota = Quota.groups
     static let attachmentQuota = Quota.attachedPoliciesPerGroup
     static let inlinePolicySizeMax = Quota.groupPolicySizeMax
-    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Group with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure {
+        .alreadyExists("Group with name \(name) already exists.")
+    }
 
     var name: String
     var path: String
@@ -69,7 +73,9 @@ struct RoleRecord: BoundaryHolding, Taggable {
     static let attachmentQuota = Quota.attachedPoliciesPerRole
     static let inlinePolicySizeMax = Quota.rolePolicySizeMax
     static let tagKeysIgnoreCase = true
-    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Role with name \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure {
+        .alreadyExists("Role with name \(name) already exists.")
+    }
 
     var name: String
     var path: String
@@ -96,7 +102,9 @@ struct PolicyRecord: NamedRecord, Taggable {
     static let quota = Quota.policies
     static let tagKeysIgnoreCase = false
     static func missing(_ arn: String) -> IdentityFailure { .missing("Policy \(arn) was not found.") }
-    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("A policy called \(name) already exists. Duplicate names are not allowed.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure {
+        .alreadyExists("A policy called \(name) already exists. Duplicate names are not allowed.")
+    }
 
     struct Version: Codable, Equatable, Sendable {
         let number: Int
@@ -124,7 +132,9 @@ struct InstanceProfileRecord: NamedRecord, Taggable {
     static let quota = Quota.instanceProfiles
     static let tagKeysIgnoreCase = false
     static func missing(_ name: String) -> IdentityFailure { .missing("Instance Profile \(name) cannot be found.") }
-    static func alreadyExists(_ name: String) -> IdentityFailure { .alreadyExists("Instance Profile \(name) already exists.") }
+    static func alreadyExists(_ name: String) -> IdentityFailure {
+        .alreadyExists("Instance Profile \(name) already exists.")
+    }
 
     var name: String
     var path: String

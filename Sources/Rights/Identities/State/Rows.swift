@@ -24,7 +24,9 @@ struct RowKey: Hashable, Comparable, Sendable {
 
     var bytes: [UInt8] { [kind.rawValue] + sortKey.text.utf8 }
 
-    static func < (left: RowKey, right: RowKey) -> Bool { (left.kind.rawValue, left.sortKey) < (right.kind.rawValue, right.sortKey) }
+    static func < (left: RowKey, right: RowKey) -> Bool {
+        (left.kind.rawValue, left.sortKey) < (right.kind.rawValue, right.sortKey)
+    }
 }
 
 /// Encodes records as JSON with sorted members, so that all nodes write the same bytes.
@@ -37,7 +39,9 @@ enum RowCoding {
     private static let decoder = JSONDecoder()
 
     static func encode(_ record: some IdentityRecord) -> [UInt8] {
-        do { return Array(try encoder.encode(record)) } catch { preconditionFailure("a record holds nothing but texts and whole numbers") }
+        do { return Array(try encoder.encode(record)) } catch {
+            preconditionFailure("a record holds nothing but texts and whole numbers")
+        }
     }
 
     static func decode<Record: IdentityRecord>(_ type: Record.Type, _ content: [UInt8]) -> Record? {

@@ -16,12 +16,14 @@ package enum SharedRow {
         guard var user = record as? UserRecord else { return content }
         user.accessKeys = try user.accessKeys.map { key in
             AccessKeyRecord(
-                id: key.id, createdAt: key.createdAt, isActive: key.isActive, wrappedSecret: Data(try replace(key.id, Array(key.wrappedSecret))))
+                id: key.id, createdAt: key.createdAt, isActive: key.isActive,
+                wrappedSecret: Data(try replace(key.id, Array(key.wrappedSecret))))
         }
         return RowCoding.encode(user)
     }
 
-    private static func decode<Record: IdentityRecord>(_ type: Record.Type, _ content: [UInt8]) -> (any IdentityRecord)? {
+    private static func decode<Record: IdentityRecord>(_ type: Record.Type, _ content: [UInt8]) -> (any IdentityRecord)?
+    {
         RowCoding.decode(type, content)
     }
 }

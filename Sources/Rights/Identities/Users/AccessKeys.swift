@@ -31,13 +31,18 @@ extension AccountIdentities {
         return accessKey(key, of: user)
     }
 
-    package func accessKeys(of reference: UserReference, _ request: PageRequest) throws(IdentityFailure) -> Page<AccessKeyMetadata> {
+    package func accessKeys(of reference: UserReference, _ request: PageRequest) throws(IdentityFailure) -> Page<
+        AccessKeyMetadata
+    > {
         let user = try find(reference)
-        return Page(request, of: user.accessKeys.sorted { $0.id < $1.id }) { SortKey($0.id) }.map { accessKey($0, of: user) }
+        return Page(request, of: user.accessKeys.sorted { $0.id < $1.id }) { SortKey($0.id) }.map {
+            accessKey($0, of: user)
+        }
     }
 
     /// - Parameter id: One of that user's keys. Other users' keys are reported as not found.
-    package mutating func setAccessKey(_ id: String, of reference: UserReference, active: Bool) throws(IdentityFailure) {
+    package mutating func setAccessKey(_ id: String, of reference: UserReference, active: Bool) throws(IdentityFailure)
+    {
         var (user, position) = try find(id, of: reference)
         user.accessKeys[position].isActive = active
         put(user)

@@ -1,6 +1,8 @@
 /// Groups, which have no tags and no boundary (iam-api.md 5.3).
 extension AccountIdentities {
-    package mutating func createGroup(_ name: String, path: String = "/", id: String, at now: Int64) throws(IdentityFailure) -> Identity {
+    package mutating func createGroup(_ name: String, path: String = "/", id: String, at now: Int64)
+        throws(IdentityFailure) -> Identity
+    {
         try checkCanCreate(GroupRecord.self, name)
         let record = GroupRecord(name: name, path: path, id: id, createdAt: now)
         put(record)
@@ -8,7 +10,9 @@ extension AccountIdentities {
     }
 
     /// Returns a group and one page of its users.
-    package func group(_ name: String, _ request: PageRequest) throws(IdentityFailure) -> (group: Identity, users: Page<User>) {
+    package func group(_ name: String, _ request: PageRequest) throws(IdentityFailure) -> (
+        group: Identity, users: Page<User>
+    ) {
         let record = try find(GroupRecord.self, name)
         let members = users.records(after: request.start).filter { $0.groups.contains(record.id) }
         return (identity(record), Page(request, of: members) { $0.sortKey }.map { user($0) })
@@ -23,7 +27,9 @@ extension AccountIdentities {
         return Page(request, of: records.sorted { $0.sortKey < $1.sortKey }) { $0.sortKey }.map { identity($0) }
     }
 
-    package mutating func updateGroup(_ name: String, newName: String? = nil, newPath: String? = nil) throws(IdentityFailure) {
+    package mutating func updateGroup(_ name: String, newName: String? = nil, newPath: String? = nil)
+        throws(IdentityFailure)
+    {
         try rename(GroupRecord.self, name, to: newName, path: newPath)
     }
 
@@ -42,7 +48,8 @@ extension AccountIdentities {
         let group = try find(GroupRecord.self, groupName)
         guard !user.groups.contains(group.id) else { return }
         guard user.groups.count < Quota.groupsPerUserMax else {
-            throw IdentityFailure(.limitExceeded, "The maximum number of groups per user is exceeded for user: \(userName).")
+            throw IdentityFailure(
+                .limitExceeded, "The maximum number of groups per user is exceeded for user: \(userName).")
         }
         user.groups.append(group.id)
         put(user)

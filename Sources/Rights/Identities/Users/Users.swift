@@ -21,7 +21,8 @@ extension AccountIdentities {
     ) throws(IdentityFailure) -> User {
         let tags = try Self.merged(tags, of: UserRecord.self)
         try checkCanCreate(UserRecord.self, name)
-        let record = UserRecord(name: name, path: path, id: id, createdAt: now, boundary: try boundary.map(boundaryID), tags: tags)
+        let record = UserRecord(
+            name: name, path: path, id: id, createdAt: now, boundary: try boundary.map(boundaryID), tags: tags)
         put(record)
         return user(record)
     }
@@ -32,7 +33,9 @@ extension AccountIdentities {
         page(UserRecord.self, request, pathPrefix: pathPrefix).map { user($0) }
     }
 
-    package mutating func updateUser(_ name: String, newName: String? = nil, newPath: String? = nil) throws(IdentityFailure) {
+    package mutating func updateUser(_ name: String, newName: String? = nil, newPath: String? = nil)
+        throws(IdentityFailure)
+    {
         try rename(UserRecord.self, name, to: newName, path: newPath)
     }
 
@@ -47,7 +50,8 @@ extension AccountIdentities {
     }
 
     func user(_ record: UserRecord) -> User {
-        User(identity: identity(record), tags: record.tags, permissionsBoundary: record.boundary.flatMap(arn(ofPolicy:)))
+        User(
+            identity: identity(record), tags: record.tags, permissionsBoundary: record.boundary.flatMap(arn(ofPolicy:)))
     }
 
     func find(_ reference: UserReference) throws(IdentityFailure) -> UserRecord {

@@ -18,7 +18,8 @@ final class Condition: Sendable {
     private let isProviderKey: Bool
 
     init(
-        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues, lowercasedValues: ConditionValues?, originalValues: [String],
+        text: String, comparison: ConditionOperator, key: ConditionKey, values: ConditionValues,
+        lowercasedValues: ConditionValues?, originalValues: [String],
         isInDeny: Bool, use: PolicyUse
     ) {
         self.text = text
@@ -28,7 +29,9 @@ final class Condition: Sendable {
         self.values = values
         self.lowercasedValues = lowercasedValues
         self.isInDeny = isInDeny
-        let isClaim = if case .other(let name) = key { use == .trust || !key.hasServicePrefix || name.hasSuffix(":groups") } else { false }
+        let isClaim =
+            if case .other(let name) = key { use == .trust || !key.hasServicePrefix || name.hasSuffix(":groups") } else
+            { false }
         searchesLists = isInDeny && isClaim
         isProviderKey = key == .known(.federatedProvider)
     }
@@ -36,10 +39,14 @@ final class Condition: Sendable {
     func isMet(_ context: RequestContext, _ steps: StepBudget) -> Bool {
         let found = context(key)
         if case .unknown? = found { return isInDeny }
-        if case .address(let text, let isVerified)? = found { return isMet(byAddress: text, isVerified: isVerified, context, steps) }
+        if case .address(let text, let isVerified)? = found {
+            return isMet(byAddress: text, isVerified: isVerified, context, steps)
+        }
         if case .absence(let isWanted) = values { return isWanted.contains(found == nil) }
         guard let found else { return isMetWithoutKey }
-        if isProviderKey, case .text(let arn) = found { return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps) }
+        if isProviderKey, case .text(let arn) = found {
+            return isMet(byOneOf: Issuer.spellings(ofProvider: arn), context, steps)
+        }
         guard case .texts(let texts) = found else { return isMet(by: found, context, steps) }
         return switch comparison.quantifier {
         // Section 3.4: a multivalued key normally requires `ForAllValues` or `ForAnyValue`.
@@ -49,9 +56,11 @@ final class Condition: Sendable {
         }
     }
 
-    private func isMet(byAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget) -> Bool {
+    private func isMet(byAddress text: String, isVerified: Bool, _ context: RequestContext, _ steps: StepBudget) -> Bool
+    {
         if case .absence(let isWanted) = values { return isWanted.contains(!isVerified) }
-        let isMet = (lowercasedValues ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
+        let isMet =
+            (lowercasedValues ?? values).match(.text(text), context, steps).map { $0 != comparison.isNegated } ?? false
         return isVerified ? isMet : isMetWithoutKey || isInDeny && !comparison.isNegated && isMet
     }
 
@@ -66,7 +75,9 @@ final class Condition: Sendable {
 
     /// At least one text must match; under a negated operator, none may.
     private func isMet(byOneOf texts: [String], _ context: RequestContext, _ steps: StepBudget) -> Bool {
-        comparison.isNegated ? texts.allSatisfy { isMet(by: .text($0), context, steps) } : texts.contains { isMet(by: .text($0), context, steps) }
+        comparison.isNegated
+            ? texts.allSatisfy { isMet(by: .text($0), context, steps) }
+            : texts.contains { isMet(by: .text($0), context, steps) }
     }
 }
 

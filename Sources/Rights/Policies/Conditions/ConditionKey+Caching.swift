@@ -7,7 +7,8 @@ extension ConditionKey {
         case .requestTag, .other: false
         case .known(let key):
             switch key {
-            case .principalARN, .principalAccount, .principalType, .userID, .userName, .requestedRegion, .secureTransport, .resourceAccount,
+            case .principalARN, .principalAccount, .principalType, .userID, .userName, .requestedRegion,
+                .secureTransport, .resourceAccount,
                 .secretID, .secretPrimaryRegion, .secretResourceType, .versionID, .versionStage:
                 true
             default: false

@@ -55,7 +55,8 @@ struct ConditionOperator: Hashable, Sendable {
 
     private static let operatorsByName: [String: (Comparison, isNegated: Bool)] = [
         "stringequals": (.string, false), "stringnotequals": (.string, true),
-        "stringequalsignorecase": (.stringIgnoringCase, false), "stringnotequalsignorecase": (.stringIgnoringCase, true),
+        "stringequalsignorecase": (.stringIgnoringCase, false),
+        "stringnotequalsignorecase": (.stringIgnoringCase, true),
         "stringlike": (.pattern, false), "stringnotlike": (.pattern, true),
         "numericequals": (.number(.equal), false), "numericnotequals": (.number(.equal), true),
         "numericlessthan": (.number(.less), false), "numericlessthanequals": (.number(.lessOrEqual), false),

@@ -19,20 +19,31 @@ enum ConditionValues: Hashable, Sendable {
     ///
     /// - Returns: Nil if `value` cannot be compared at all, in which case even a negated condition fails.
     func match(_ value: ContextValue, _ context: RequestContext, _ steps: StepBudget) -> Bool? {
-        if case .dates(let dates, let order) = self, case .time(let time) = value { return dates.contains { order.holds(time, $0) } }
+        if case .dates(let dates, let order) = self, case .time(let time) = value {
+            return dates.contains { order.holds(time, $0) }
+        }
         guard let text = value.singleValue else { return nil }
         let bytes = text.utf8.span
         guard steps.take(stepCount(forByteCount: bytes.count)) else { return nil }
         switch self {
         case .texts(let patterns): return patterns.contains { $0.matches(bytes, context, steps) }
-        case .textsIgnoringCase(let patterns): return patterns.contains { Self.matchesAfterSubstitution($0, context) { $0.isSameIgnoringCase(as: bytes, steps) } }
-        case .arns(let patterns): return patterns.contains { Self.matchesAfterSubstitution($0, context) { Self.matches(arn: $0, bytes, steps) } }
-        case .numbers(let numbers, let order): return Self.number(text).map { number in numbers.contains { order.holds(number, $0) } }
-        case .dates(let dates, let order): return PolicyDate.milliseconds(text).map { date in dates.contains { order.holds(date, $0) } }
+        case .textsIgnoringCase(let patterns):
+            return patterns.contains {
+                Self.matchesAfterSubstitution($0, context) { $0.isSameIgnoringCase(as: bytes, steps) }
+            }
+        case .arns(let patterns):
+            return patterns.contains {
+                Self.matchesAfterSubstitution($0, context) { Self.matches(arn: $0, bytes, steps) }
+            }
+        case .numbers(let numbers, let order):
+            return Self.number(text).map { number in numbers.contains { order.holds(number, $0) } }
+        case .dates(let dates, let order):
+            return PolicyDate.milliseconds(text).map { date in dates.contains { order.holds(date, $0) } }
         case .bools(let bools): return Self.bool(text).map(bools.contains)
         case .binaries(let binaries): return binaries.contains { $0.span.isSame(as: bytes) }
         // A value that is not an IP address is in no network.
-        case .networks(let networks): return Network(text).map { address in networks.contains { $0.contains(address) } } ?? false
+        case .networks(let networks):
+            return Network(text).map { address in networks.contains { $0.contains(address) } } ?? false
         case .absence, .unreadable: return nil
         }
     }
@@ -46,7 +57,9 @@ enum ConditionValues: Hashable, Sendable {
         }
     }
 
-    private static func matchesAfterSubstitution(_ pattern: Pattern, _ context: RequestContext, _ isMatch: (Span<UInt8>) -> Bool) -> Bool {
+    private static func matchesAfterSubstitution(
+        _ pattern: Pattern, _ context: RequestContext, _ isMatch: (Span<UInt8>) -> Bool
+    ) -> Bool {
         guard let filled = pattern.substitutingVariables(context) else { return false }
         return isMatch(filled.span)
     }
@@ -55,12 +68,16 @@ enum ConditionValues: Hashable, Sendable {
     /// colons before it.
     private static func matches(arn pattern: Span<UInt8>, _ text: Span<UInt8>, _ steps: StepBudget) -> Bool {
         if pattern.count == 1, pattern[0] == Wildcard.anySequence { return true }
-        guard let patternOffset = pattern.lastARNFieldOffset, let textOffset = text.lastARNFieldOffset else { return false }
+        guard let patternOffset = pattern.lastARNFieldOffset, let textOffset = text.lastARNFieldOffset else {
+            return false
+        }
         return Wildcard.matches(pattern.extracting(first: patternOffset), text.extracting(first: textOffset), steps)
             && Wildcard.matches(pattern.extracting(patternOffset...), text.extracting(textOffset...), steps)
     }
 
-    static func bool(_ text: String) -> Bool? { text.isSameIgnoringCase(as: "true") ? true : text.isSameIgnoringCase(as: "false") ? false : nil }
+    static func bool(_ text: String) -> Bool? {
+        text.isSameIgnoringCase(as: "true") ? true : text.isSameIgnoringCase(as: "false") ? false : nil
+    }
 
     /// Parses integers and decimals, exact to 15 digits.
     static func number(_ text: String) -> Double? {

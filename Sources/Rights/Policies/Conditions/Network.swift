@@ -18,11 +18,14 @@ struct Network: Hashable, Sendable {
             if bytes[position] == UInt8(ascii: ":") { isV4 = false }
         }
         let host = bytes.extracting(first: end)
-        guard let address = isV4 ? Self.parseIPv4(host).map({ 0xFFFF << 32 | UInt128($0) }) : Self.parseIPv6(host) else { return nil }
+        guard let address = isV4 ? Self.parseIPv4(host).map({ 0xFFFF << 32 | UInt128($0) }) : Self.parseIPv6(host)
+        else { return nil }
         var prefixBits = Self.addressBits
         if end < bytes.count {
             let digits = text.utf8.dropFirst(end + 1)
-            guard digits.allSatisfy(PolicyASCII.isDigit), let bits = Int(String(decoding: digits, as: UTF8.self)), bits <= Self.addressBits else {
+            guard digits.allSatisfy(PolicyASCII.isDigit), let bits = Int(String(decoding: digits, as: UTF8.self)),
+                bits <= Self.addressBits
+            else {
                 return nil
             }
             prefixBits = isV4 ? bits + Self.mappedPrefixBits : bits
@@ -39,7 +42,9 @@ struct Network: Hashable, Sendable {
     var prefixLength: Int { isV4 ? prefixBits - Self.mappedPrefixBits : prefixBits }
 
     /// - Parameter other: A single address.
-    func contains(_ other: Network) -> Bool { isV4 == other.isV4 && (address ^ other.address) >> (Self.addressBits - prefixBits) == 0 }
+    func contains(_ other: Network) -> Bool {
+        isV4 == other.isV4 && (address ^ other.address) >> (Self.addressBits - prefixBits) == 0
+    }
 
     private static func parseIPv4(_ text: Span<UInt8>) -> UInt32? {
         var address: UInt32 = 0
@@ -72,9 +77,10 @@ struct Network: Hashable, Sendable {
             if text[position] == UInt8(ascii: ":") {
                 let isGap = position + 1 < text.count && text[position + 1] == UInt8(ascii: ":")
                 guard isGap ? front == nil : position > 0 && position + 1 < text.count else { return nil }
-                if isGap { 
-                front = back
-                back = (0, 0) }
+                if isGap {
+                    front = back
+                    back = (0, 0)
+                }
                 position += isGap ? 2 : 1
             }
             var end = position
@@ -99,7 +105,9 @@ struct Network: Hashable, Sendable {
         for position in 0..<text.count {
             let byte = PolicyASCII.lowerCased(text[position])
             guard PolicyASCII.isDigit(byte) || byte &- UInt8(ascii: "a") < 6 else { return nil }
-            value = value << 4 | UInt16(PolicyASCII.isDigit(byte) ? byte - UInt8(ascii: "0") : byte - UInt8(ascii: "a") + 10)
+            value =
+                value << 4
+                | UInt16(PolicyASCII.isDigit(byte) ? byte - UInt8(ascii: "0") : byte - UInt8(ascii: "a") + 10)
         }
         return value
     }

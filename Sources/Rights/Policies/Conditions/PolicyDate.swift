@@ -7,12 +7,15 @@ package enum PolicyDate {
     package static func milliseconds(_ text: String) -> Int64? {
         if text.utf8.count <= 15, let seconds = Int64(text) { return seconds * 1_000 }
         var reader = Reader(rest: text.utf8[...])
-        guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"), let day = reader.number(2),
+        guard let year = reader.number(4), reader.take("-"), let month = reader.number(2), reader.take("-"),
+            let day = reader.number(2),
             let date = CivilDate(year: Int(year), month: Int(month), day: Int(day))
         else { return nil }
         let midnight = date.daysSince1970 * 86_400_000
         if reader.rest.isEmpty { return midnight }
-        guard reader.take("T"), let time = reader.time(), let offset = reader.offset(), reader.rest.isEmpty else { return nil }
+        guard reader.take("T"), let time = reader.time(), let offset = reader.offset(), reader.rest.isEmpty else {
+            return nil
+        }
         return midnight + time - offset
     }
 
@@ -44,7 +47,9 @@ package enum PolicyDate {
             guard !fraction.isEmpty else { return nil }
             rest.removeFirst(fraction.count)
             var thousandths: Int64 = 0
-            for digit in Array(fraction.prefix(3)) + Array(repeating: UInt8(ascii: "0"), count: max(3 - fraction.count, 0)) {
+            for digit in Array(fraction.prefix(3))
+                + Array(repeating: UInt8(ascii: "0"), count: max(3 - fraction.count, 0))
+            {
                 thousandths = thousandths * 10 + Int64(digit - UInt8(ascii: "0"))
             }
             return milliseconds + second * 1_000 + thousandths

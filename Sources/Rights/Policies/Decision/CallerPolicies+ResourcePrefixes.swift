@@ -8,8 +8,12 @@ extension CallerPolicies {
         var prefixes: Set<[UInt8]> = []
         for statement in identity.policies.lazy.flatMap(\.statements) where statement.isAllow {
             let steps = StepBudget(StepBudget.decisionMax)
-            guard statement.actions.selects({ $0.matches(action.lowercasedName.span, { _ in nil }, steps) }) || steps.isExhausted else { continue }
-            prefixes.formUnion(statement.resources.isInverted ? [[]] : statement.resources.entries.map { Array($0.literalPrefix) })
+            guard
+                statement.actions.selects({ $0.matches(action.lowercasedName.span, { _ in nil }, steps) })
+                    || steps.isExhausted
+            else { continue }
+            prefixes.formUnion(
+                statement.resources.isInverted ? [[]] : statement.resources.entries.map { Array($0.literalPrefix) })
         }
         return prefixes
     }

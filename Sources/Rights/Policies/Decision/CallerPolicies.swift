@@ -26,22 +26,29 @@ package struct CallerPolicies: Sendable {
     }
 
     /// - Parameter context: Must not return ``ContextValue/spellings(_:)``.
-    func decideOnce(_ request: AccessRequest, resourcePolicy: Policy?, _ steps: StepBudget, context: RequestContext) -> Decision {
+    func decideOnce(_ request: AccessRequest, resourcePolicy: Policy?, _ steps: StepBudget, context: RequestContext)
+        -> Decision
+    {
         if request.action.isOpenToAll { return .allowed(by: .everybody) }
         let matches = self.policyMatches(on: request, resourcePolicy, steps) { steps.value(of: $0, in: context) }
         // A Deny may be among the statements that were not evaluated.
         guard !steps.isExhausted else { return .tooCostly }
         if let denial = denial(matches, resourcePolicy) { return .explicitlyDenied(by: denial) }
-        if let kind = matches.missingAllow(for: request, isGated: resourcePolicy?.use.gatesIdentityPolicies == true) { return .implicitlyDenied(lacking: kind) }
+        if let kind = matches.missingAllow(for: request, isGated: resourcePolicy?.use.gatesIdentityPolicies == true) {
+            return .implicitlyDenied(lacking: kind)
+        }
         return .allowed(by: grant(matches, resourcePolicy))
     }
 
-    private func policyMatches(on request: AccessRequest, _ resourcePolicy: Policy?, _ steps: StepBudget, _ context: RequestContext) -> PolicyMatches {
+    private func policyMatches(
+        on request: AccessRequest, _ resourcePolicy: Policy?, _ steps: StepBudget, _ context: RequestContext
+    ) -> PolicyMatches {
         PolicyMatches(
             identity: identity.matchingStatements(on: request, context, steps),
             boundary: permissionsBoundary?.matchingStatements(on: request, context, steps),
             session: session?.matchingStatements(on: request, context, steps),
-            resource: resourcePolicy?.matchingStatements(on: request, hasBoundary: permissionsBoundary != nil, context, steps) ?? StatementMatches())
+            resource: resourcePolicy?.matchingStatements(
+                on: request, hasBoundary: permissionsBoundary != nil, context, steps) ?? StatementMatches())
     }
 
     /// Returns a matching Deny statement, preferring the caller's policies to the resource's.
@@ -50,8 +57,12 @@ package struct CallerPolicies: Sendable {
         if let place = matches.boundary?.denial, let permissionsBoundary {
             return StatementReference(.permissionsBoundary, place, in: permissionsBoundary.policies)
         }
-        if let place = matches.session?.denial, let session { return StatementReference(.session, place, in: session.policies) }
-        if let place = matches.resource.denial, let resourcePolicy { return StatementReference(.resource, place, in: [resourcePolicy]) }
+        if let place = matches.session?.denial, let session {
+            return StatementReference(.session, place, in: session.policies)
+        }
+        if let place = matches.resource.denial, let resourcePolicy {
+            return StatementReference(.resource, place, in: [resourcePolicy])
+        }
         return nil
     }
 

@@ -30,7 +30,9 @@ package struct ConditionalAccess: Sendable {
 extension CallerPolicies {
     /// - Parameter isUnknown: Whether a key's value is unknown or varies between requests.
     /// - Parameter context: Queried for all other keys.
-    package func conditionalAccess(of request: AccessRequest, resourcePolicy: Policy?, isUnknown: (ConditionKey) -> Bool, context: RequestContext) -> ConditionalAccess {
+    package func conditionalAccess(
+        of request: AccessRequest, resourcePolicy: Policy?, isUnknown: (ConditionKey) -> Bool, context: RequestContext
+    ) -> ConditionalAccess {
         var usedUnknownKey = false
         let decision = decide(request, resourcePolicy: resourcePolicy) { key in
             guard isUnknown(key) else { return context(key) }
@@ -47,19 +49,25 @@ extension CallerPolicies {
             }
             let reduced = CallerPolicies(
                 identity: PolicySet([policy(.identity, .identity)]),
-                permissionsBoundary: permissionsBoundary.map { _ in PolicySet([policy(.permissionsBoundary, .identity)]) },
+                permissionsBoundary: permissionsBoundary.map { _ in PolicySet([policy(.permissionsBoundary, .identity)])
+                },
                 session: session.map { _ in PolicySet([policy(.session, .session)]) })
-            return reduced.decide(request, resourcePolicy: resourcePolicy.map { policy(.resource, $0.use) }) { isUnknown($0) ? nil : context($0) }
+            return reduced.decide(request, resourcePolicy: resourcePolicy.map { policy(.resource, $0.use) }) {
+                isUnknown($0) ? nil : context($0)
+            }
         }
     }
 
-    private func conditionalAccess(among candidates: [Candidate], _ decide: ([Candidate]) -> Decision) -> ConditionalAccess {
+    private func conditionalAccess(among candidates: [Candidate], _ decide: ([Candidate]) -> Decision)
+        -> ConditionalAccess
+    {
         let fixed = candidates.filter(\.conditions.isEmpty)
         let conditional = candidates.filter { !$0.conditions.isEmpty }
         let allows = conditional.filter { $0.stripped.isAllow && $0.applies }
         let best = decide(fixed + allows)
         var access = ConditionalAccess(isPossible: best.isAllowed, isForbidden: best.isForbidden)
-        access.denials = conditional.filter { !$0.stripped.isAllow && decide([$0]).isForbidden }.map(\.conditionalStatement)
+        access.denials = conditional.filter { !$0.stripped.isAllow && decide([$0]).isForbidden }.map(
+            \.conditionalStatement)
         guard best.isAllowed else { return access }
         access.grants = candidates.filter { $0.stripped.isAllow && $0.applies }.map(\.reference)
         guard !decide(fixed).isAllowed else { return access }
@@ -82,21 +90,30 @@ extension CallerPolicies {
 
     /// - Returns: Nil if evaluating the statements exceeds the step budget.
     private func candidates(
-        for request: AccessRequest, _ resourcePolicy: Policy?, _ isUnknown: (ConditionKey) -> Bool, _ context: RequestContext
+        for request: AccessRequest, _ resourcePolicy: Policy?, _ isUnknown: (ConditionKey) -> Bool,
+        _ context: RequestContext
     ) -> [Candidate]? {
         let steps = StepBudget(40 * StepBudget.decisionMax)
         var candidates: [Candidate] = []
         for (kind, policies) in policiesByKind(resourcePolicy) {
             for (policyNumber, policy) in policies.enumerated() {
                 for (number, statement) in policy.statements.enumerated() {
-                    guard statement.actions.selects({ $0.matches(request.action.lowercasedName.span, { _ in nil }, steps) }) else { continue }
-                    let (stripped, conditions) = statement.strippingUnknownKeys(on: request.resource, isUnknown, context, steps)
+                    guard
+                        statement.actions.selects({
+                            $0.matches(request.action.lowercasedName.span, { _ in nil }, steps)
+                        })
+                    else { continue }
+                    let (stripped, conditions) = statement.strippingUnknownKeys(
+                        on: request.resource, isUnknown, context, steps)
                     let applicability = stripped.applicability(
-                        to: request, hasBoundary: permissionsBoundary != nil, { TagChoices().value($0, steps.value(of: $0, in: context)) }, steps)
+                        to: request, hasBoundary: permissionsBoundary != nil,
+                        { TagChoices().value($0, steps.value(of: $0, in: context)) }, steps)
                     guard applicability != .otherResource, applicability != .otherPrincipal else { continue }
-                    let reference = StatementReference(kind, StatementPosition(policy: policyNumber, statement: number), in: policies)
+                    let reference = StatementReference(
+                        kind, StatementPosition(policy: policyNumber, statement: number), in: policies)
                     let applies = if case .applies = applicability { true } else { false }
-                    candidates.append(Candidate(reference: reference, stripped: stripped, conditions: conditions, applies: applies))
+                    candidates.append(
+                        Candidate(reference: reference, stripped: stripped, conditions: conditions, applies: applies))
                 }
             }
         }
@@ -117,7 +134,9 @@ private struct Candidate {
     /// Whether `stripped` applies. A Deny that does not may still apply to another spelling of a tag.
     let applies: Bool
 
-    var conditionalStatement: ConditionalAccess.ConditionalStatement { ConditionalAccess.ConditionalStatement(statement: reference, conditions: conditions) }
+    var conditionalStatement: ConditionalAccess.ConditionalStatement {
+        ConditionalAccess.ConditionalStatement(statement: reference, conditions: conditions)
+    }
 }
 
 extension Statement {
@@ -137,15 +156,24 @@ extension Statement {
         var leftOut = [String]()
         _ = selects(resource, value, steps)
         if unknownLookupCount > 0 {
-            leftOut.append("the variables in the statement's resources \(isAllow ? "select" : "do not select") this resource")
+            leftOut.append(
+                "the variables in the statement's resources \(isAllow ? "select" : "do not select") this resource")
             resources = InvertibleList(entries: [.everything], isInverted: false)
         }
         for condition in conditions {
             unknownLookupCount = 0
             _ = condition.isMet(value, steps)
-            if unknownLookupCount > 0 { leftOut.append(condition.describe(negated: !isAllow)) } else { kept.append(condition) }
+            if unknownLookupCount > 0 {
+                leftOut.append(condition.describe(negated: !isAllow))
+            } else {
+                kept.append(condition)
+            }
         }
         guard !leftOut.isEmpty else { return (self, []) }
-        return (Statement(sid: sid, isAllow: isAllow, principals: principals, actions: actions, resources: resources, conditions: kept), leftOut)
+        return (
+            Statement(
+                sid: sid, isAllow: isAllow, principals: principals, actions: actions, resources: resources,
+                conditions: kept), leftOut
+        )
     }
 }

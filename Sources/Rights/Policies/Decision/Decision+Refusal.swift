@@ -14,10 +14,13 @@ extension Decision {
         case .implicitlyDenied(let kind): reason = "because no \(kind.displayName) allows the \(action.name) action"
         case .explicitlyDenied(let statement):
             let article = statement.kind == .identity ? "an" : "a"
-            reason = "with an explicit deny in \(article) \(statement.kind.displayName)" + (statement.policyARN.map { ": \($0)" } ?? "")
+            reason =
+                "with an explicit deny in \(article) \(statement.kind.displayName)"
+                + (statement.policyARN.map { ": \($0)" } ?? "")
         case .tooCostly: reason = "because \(Self.tooCostlyReason)"
         }
-        return "User: \(caller) is not authorized to perform: \(action.name)" + (resource.map { " on resource: \($0)" } ?? "") + " " + reason
+        return "User: \(caller) is not authorized to perform: \(action.name)"
+            + (resource.map { " on resource: \($0)" } ?? "") + " " + reason
     }
 }
 

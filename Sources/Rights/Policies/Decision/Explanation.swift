@@ -15,7 +15,9 @@ package struct Explanation: Sendable {
 
         /// The entries of `Action` or `NotAction`, in lower case, that match none of `known`.
         package func actions(notMatching known: [Action]) -> [String] {
-            actions.filter { pattern in !known.contains { pattern.matches($0.lowercasedName.span, { _ in nil }, StepBudget()) } }.map(\.text)
+            actions.filter { pattern in
+                !known.contains { pattern.matches($0.lowercasedName.span, { _ in nil }, StepBudget()) }
+            }.map(\.text)
         }
     }
 
@@ -30,7 +32,8 @@ extension CallerPolicies {
     /// The parameters are as for ``decide(_:resourcePolicy:context:)``. The decision has its own budget. `steps` limits
     /// only the per-statement results, which are unreliable once it is exhausted.
     package func explain(
-        _ request: AccessRequest, resourcePolicy: Policy? = nil, steps: StepBudget = StepBudget(40 * StepBudget.decisionMax), context: RequestContext
+        _ request: AccessRequest, resourcePolicy: Policy? = nil,
+        steps: StepBudget = StepBudget(40 * StepBudget.decisionMax), context: RequestContext
     ) -> Explanation {
         let (decision, choices) = decideForEachSpelling(request, resourcePolicy: resourcePolicy, context: context)
         var statements: [Explanation.Statement] = []
@@ -39,13 +42,17 @@ extension CallerPolicies {
                 for (number, statement) in policy.statements.enumerated() {
                     // The boundary matters only for principals, which only resource policies have.
                     let applicability = statement.applicability(
-                        to: request, hasBoundary: permissionsBoundary != nil, { choices.value($0, steps.value(of: $0, in: context)) }, steps)
+                        to: request, hasBoundary: permissionsBoundary != nil,
+                        { choices.value($0, steps.value(of: $0, in: context)) }, steps)
                     steps.take(32)
                     let condition =
-                        if case .failedCondition(let position) = applicability { statement.conditions[position].text } else { nil as String? }
+                        if case .failedCondition(let position) = applicability {
+                            statement.conditions[position].text
+                        } else { nil as String? }
                     statements.append(
                         Explanation.Statement(
-                            reference: StatementReference(kind, StatementPosition(policy: policyNumber, statement: number), in: policies),
+                            reference: StatementReference(
+                                kind, StatementPosition(policy: policyNumber, statement: number), in: policies),
                             isAllow: statement.isAllow, applicability: applicability, failedCondition: condition,
                             actions: statement.actions.entries, conditions: statement.conditions))
                 }
@@ -56,7 +63,8 @@ extension CallerPolicies {
 
     func policiesByKind(_ resourcePolicy: Policy?) -> [(PolicyKind, [Policy])] {
         [
-            (.identity, identity.policies), (.permissionsBoundary, permissionsBoundary?.policies ?? []), (.session, session?.policies ?? []),
+            (.identity, identity.policies), (.permissionsBoundary, permissionsBoundary?.policies ?? []),
+            (.session, session?.policies ?? []),
             (.resource, resourcePolicy.map { [$0] } ?? []),
         ]
     }

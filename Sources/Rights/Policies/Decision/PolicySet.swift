@@ -11,10 +11,14 @@ package final class PolicySet: Sendable {
         index = StatementIndex(policies)
     }
 
-    func matchingStatements(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget) -> StatementMatches {
+    func matchingStatements(on request: AccessRequest, _ context: RequestContext, _ steps: StepBudget)
+        -> StatementMatches
+    {
         var findings = StatementMatches()
         index.forEach(candidateFor: request) { place in
-            findings.evaluate(policies[place.policy].statements[place.statement], at: place, request, hasBoundary: false, context, steps)
+            findings.evaluate(
+                policies[place.policy].statements[place.statement], at: place, request, hasBoundary: false, context,
+                steps)
             return findings.denial == nil && !steps.isExhausted
         }
         return findings
@@ -23,10 +27,14 @@ package final class PolicySet: Sendable {
 
 extension Policy {
     /// Evaluates a resource policy. It is a single document, so a linear scan suffices.
-    func matchingStatements(on request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget) -> StatementMatches {
+    func matchingStatements(
+        on request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget
+    ) -> StatementMatches {
         var findings = StatementMatches()
         for number in statements.indices {
-            findings.evaluate(statements[number], at: StatementPosition(policy: 0, statement: number), request, hasBoundary: hasBoundary, context, steps)
+            findings.evaluate(
+                statements[number], at: StatementPosition(policy: 0, statement: number), request,
+                hasBoundary: hasBoundary, context, steps)
             if findings.denial != nil { break }
         }
         return findings
@@ -41,11 +49,13 @@ struct StatementMatches {
     private(set) var grant: (place: StatementPosition, match: PrincipalMatch)?
 
     mutating func evaluate(
-        _ statement: Statement, at place: StatementPosition, _ request: AccessRequest, hasBoundary: Bool, _ context: RequestContext, _ steps: StepBudget
+        _ statement: Statement, at place: StatementPosition, _ request: AccessRequest, hasBoundary: Bool,
+        _ context: RequestContext, _ steps: StepBudget
     ) {
         // No grant is more specific than one to the caller itself.
         if statement.isAllow, grant?.match == .caller { return }
-        guard case .applies(let match) = statement.applicability(to: request, hasBoundary: hasBoundary, context, steps) else { return }
+        guard case .applies(let match) = statement.applicability(to: request, hasBoundary: hasBoundary, context, steps)
+        else { return }
         if !statement.isAllow {
             denial = place
         } else if grant.map({ $0.match < match }) ?? true {

@@ -21,7 +21,10 @@ struct PrefixTable: Sendable {
         var parents: [Int] = []
         for text in texts {
             while let last = parents.last, !text.starts(with: bytes[range(last)]) { parents.removeLast() }
-            entries.append(Entry(start: Int32(bytes.count), end: Int32(bytes.count + text.count), parent: parents.last.map { Int32($0) }))
+            entries.append(
+                Entry(
+                    start: Int32(bytes.count), end: Int32(bytes.count + text.count),
+                    parent: parents.last.map { Int32($0) }))
             bytes += text
             parents.append(entries.count - 1)
         }
@@ -40,7 +43,9 @@ struct PrefixTable: Sendable {
         }
         // Every prefix of `text` is either the preceding entry or one of its ancestors.
         var candidate = low > section.lowerBound ? low - 1 : nil
-        while let number = candidate, !text.begins(with: bytes.extracting(range(number))) { candidate = nextShorter(than: number) }
+        while let number = candidate, !text.begins(with: bytes.extracting(range(number))) {
+            candidate = nextShorter(than: number)
+        }
         return candidate
     }
 

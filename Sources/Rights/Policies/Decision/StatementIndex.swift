@@ -69,5 +69,7 @@ extension Statement {
         actions.isInverted ? [[]] : Set(actions.entries.map { Array($0.bytes[..<$0.literalCount]) })
     }
 
-    fileprivate var resourcePrefixes: Set<[UInt8]> { resources.isInverted ? [[]] : Set(resources.entries.map { Array($0.literalPrefix) }) }
+    fileprivate var resourcePrefixes: Set<[UInt8]> {
+        resources.isInverted ? [[]] : Set(resources.entries.map { Array($0.literalPrefix) })
+    }
 }

@@ -69,7 +69,8 @@ package struct Issuer: Sendable {
     /// Prefixes of condition keys that services supply. An issuer may have such a host name, but its claims must not be
     /// able to spoof those keys.
     private static let servicePrefixes: Set<String> = [
-        "aws:", "cloudtrail:", "ec2:", "iam:", "kms:", "lambda:", "organizations:", "s3:", "saml:", "secretsmanager:", "signin:", "ssm:", "sts:",
+        "aws:", "cloudtrail:", "ec2:", "iam:", "kms:", "lambda:", "organizations:", "s3:", "saml:", "secretsmanager:",
+        "signin:", "ssm:", "sts:",
     ]
     /// Claims that are exempt from `servicePrefixes`: no service here has keys with these names, and stored policies
     /// may rely on them for any issuer.
@@ -83,12 +84,14 @@ package struct Issuer: Sendable {
         let name = name.lowercased()
         let authority = name.prefix { $0 != "/" }
         let names = hasPort ? [name] : ["\(authority):443\(name[authority.endIndex...])", name]
-        guard let prefix = names.flatMap({ ["\($0):", "\($0)/:"] }).first(where: { key.utf8.starts(with: $0.utf8) }) else { return nil }
+        guard let prefix = names.flatMap({ ["\($0):", "\($0)/:"] }).first(where: { key.utf8.starts(with: $0.utf8) })
+        else { return nil }
         let claim = String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
         if Self.servicePrefixes.contains(prefix), !Self.basicClaims.contains(claim) { return nil }
         // `host:8443:sub` belongs to the issuer on that port.
         let port = claim.utf8.prefix(while: PolicyASCII.isDigit)
-        let isForOtherPort = !hasPort && prefix == "\(authority):" && !port.isEmpty && claim.utf8.contains(UInt8(ascii: ":"))
+        let isForOtherPort =
+            !hasPort && prefix == "\(authority):" && !port.isEmpty && claim.utf8.contains(UInt8(ascii: ":"))
         return isForOtherPort && ":/".utf8.contains(claim.utf8[port.endIndex]) ? nil : claim
     }
 }

@@ -8,7 +8,8 @@ extension Policy {
         let statements = statements.map { statement in
             guard statement.isAllow, !statement.isForSignIn else { return statement }
             return Statement(
-                sid: statement.sid, isAllow: true, principals: InvertibleList(entries: [], isInverted: false), actions: statement.actions,
+                sid: statement.sid, isAllow: true, principals: InvertibleList(entries: [], isInverted: false),
+                actions: statement.actions,
                 resources: statement.resources, conditions: statement.conditions)
         }
         return Policy(statements, for: use)

@@ -21,19 +21,30 @@ struct PublicIssuer: Sendable {
 
     private static let all: [String: PublicIssuer] = [
         "token.actions.githubusercontent.com": PublicIssuer(claims: [
-            "sub": .afterLabel, "job_workflow_ref": .firstSegment, "workflow_ref": .firstSegment, "repository": .firstSegment,
-            "repository_id": .whole, "repository_owner": .whole, "repository_owner_id": .whole, "enterprise": .whole, "enterprise_id": .whole,
+            "sub": .afterLabel, "job_workflow_ref": .firstSegment, "workflow_ref": .firstSegment,
+            "repository": .firstSegment,
+            "repository_id": .whole, "repository_owner": .whole, "repository_owner_id": .whole, "enterprise": .whole,
+            "enterprise_id": .whole,
         ]),
         "gitlab.com": PublicIssuer(claims: [
-            "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole, "project_path": .firstSegment,
+            "sub": .afterLabel, "namespace_id": .whole, "namespace_path": .firstSegment, "project_id": .whole,
+            "project_path": .firstSegment,
         ]),
-        Issuer.google: PublicIssuer(claims: ["sub": .whole, "hd": .whole, "email": .domain, "google/organization_number": .whole, "aud": .number]),
-        "agent.buildkite.com": PublicIssuer(claims: ["sub": .afterLabel, "organization_id": .whole, "organization_slug": .whole]),
-        "app.terraform.io": PublicIssuer(claims: ["sub": .afterLabel, "terraform_organization_id": .whole, "terraform_organization_name": .whole]),
+        Issuer.google: PublicIssuer(claims: [
+            "sub": .whole, "hd": .whole, "email": .domain, "google/organization_number": .whole, "aud": .number,
+        ]),
+        "agent.buildkite.com": PublicIssuer(claims: [
+            "sub": .afterLabel, "organization_id": .whole, "organization_slug": .whole,
+        ]),
+        "app.terraform.io": PublicIssuer(claims: [
+            "sub": .afterLabel, "terraform_organization_id": .whole, "terraform_organization_name": .whole,
+        ]),
     ]
 
     /// The claims that sign-in has verified. In an ordinary token, claims with these names are not trustworthy.
-    fileprivate static let signInClaims: KeyValuePairs<String, OwnerLocation> = ["email": .domain, "domain": .whole, "groups": .firstSegment]
+    fileprivate static let signInClaims: KeyValuePairs<String, OwnerLocation> = [
+        "email": .domain, "domain": .whole, "groups": .firstSegment,
+    ]
 
     static func named(_ issuer: Issuer) -> PublicIssuer? { all[issuer.name.lowercased()] }
 }
@@ -42,7 +53,9 @@ extension Statement {
     /// Whether the conditions admit only tokens, or signed-in people, of specific owners. Always false for a non-public
     /// issuer.
     func restrictsOwner(at issuer: Issuer) -> Bool {
-        conditions.contains { $0.restrictsOwner(at: issuer) || isForSignIn && $0.restrictsOwner(at: issuer, by: PublicIssuer.signInClaims) }
+        conditions.contains {
+            $0.restrictsOwner(at: issuer) || isForSignIn && $0.restrictsOwner(at: issuer, by: PublicIssuer.signInClaims)
+        }
     }
 }
 
@@ -51,9 +64,11 @@ extension Condition {
     var requiresKey: Bool { !isMet({ _ in nil }, StepBudget()) }
 
     /// Whether the condition admits only tokens of specific owners. Always false for a non-public issuer.
-    func restrictsOwner(at issuer: Issuer, by claims: KeyValuePairs<String, PublicIssuer.OwnerLocation>? = nil) -> Bool {
+    func restrictsOwner(at issuer: Issuer, by claims: KeyValuePairs<String, PublicIssuer.OwnerLocation>? = nil) -> Bool
+    {
         guard requiresKey, !comparison.isNegated, let claim = issuer.claim(referencedBy: key),
-            let known = PublicIssuer.named(issuer), let owner = (claims ?? known.claims).first(where: { $0.key == claim })?.value
+            let known = PublicIssuer.named(issuer),
+            let owner = (claims ?? known.claims).first(where: { $0.key == claim })?.value
         else { return false }
         switch values {
         case .texts(let patterns), .textsIgnoringCase(let patterns): return patterns.allSatisfy { $0.pinsOwner(owner) }
@@ -79,7 +94,9 @@ extension Pattern {
         case .domain:
             guard !hasVariables, let atIndex = bytes.lastIndex(of: UInt8(ascii: "@")) else { return isLiteral }
             let domain = String(decoding: bytes[atIndex...], as: UTF8.self).lowercased()
-            let isShared = ["@gmail.com", "@googlemail.com", "@developer.gserviceaccount.com", "@appspot.gserviceaccount.com"].contains(domain)
+            let isShared = [
+                "@gmail.com", "@googlemail.com", "@developer.gserviceaccount.com", "@appspot.gserviceaccount.com",
+            ].contains(domain)
             return isLiteral || !isShared && bytes[atIndex...].allSatisfy { $0 < Wildcard.anyCharacter }
         }
     }

@@ -32,7 +32,9 @@ extension Policy {
         let conditions = statement.conditions
         if principals.contains(.everyone), !conditions.contains(where: \.keepsPublicTokensOut) {
             if isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) { found.append(.allIssuers) }
-            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.pinsCaller) { found.append(.allAccounts) }
+            if isOpen(statement, to: PolicyReader.assumeRole), !conditions.contains(where: \.pinsCaller) {
+                found.append(.allAccounts)
+            }
         }
         guard isOpen(statement, to: PolicyReader.assumeRoleWithWebIdentity) else { return found }
         for case .federated(let provider) in principals {
@@ -50,8 +52,10 @@ extension Policy {
     private func isOpen(_ statement: Statement, to action: Action) -> Bool {
         statement.covers(action)
             && !statements.contains { deny in
-                !deny.isAllow && deny.covers(action) && deny.conditions.allSatisfy { $0.comparison.isNegated && $0.testsCallerIdentity }
-                    && (deny.principals?.entries.contains(.everyone) == true || deny.principals?.entries == statement.principals?.entries)
+                !deny.isAllow && deny.covers(action)
+                    && deny.conditions.allSatisfy { $0.comparison.isNegated && $0.testsCallerIdentity }
+                    && (deny.principals?.entries.contains(.everyone) == true
+                        || deny.principals?.entries == statement.principals?.entries)
             }
     }
 }
@@ -67,7 +71,8 @@ extension Condition {
         if case .known(.roleAuthorizedByProvider) = key { return true }
         guard let claim = issuer.claim(referencedBy: key), !Self.commonClaims.contains(claim) else { return false }
         switch values {
-        case .texts(let patterns), .textsIgnoringCase(let patterns): return !patterns.contains { $0.hasWildcards && $0.text == "*" }
+        case .texts(let patterns), .textsIgnoringCase(let patterns):
+            return !patterns.contains { $0.hasWildcards && $0.text == "*" }
         case .absence: return false
         case .numbers, .arns, .dates, .bools, .binaries, .networks, .unreadable: return true
         }

@@ -18,7 +18,10 @@ struct Pattern: Hashable, Sendable {
 
     /// The pattern as written, without its variables.
     var text: String {
-        String(decoding: bytes.map { $0 == Wildcard.anySequence ? UInt8(ascii: "*") : $0 == Wildcard.anyCharacter ? UInt8(ascii: "?") : $0 }, as: UTF8.self)
+        String(
+            decoding: bytes.map {
+                $0 == Wildcard.anySequence ? UInt8(ascii: "*") : $0 == Wildcard.anyCharacter ? UInt8(ascii: "?") : $0
+            }, as: UTF8.self)
     }
 
     var hasVariables: Bool { !variables.isEmpty }
@@ -59,7 +62,9 @@ struct Pattern: Hashable, Sendable {
         var position = 0
         for variable in variables.prefix(leadingVariableCount) {
             let literal = bytes.span.extracting(start..<variable.position)
-            guard text.extracting(position...).begins(with: literal), let value = variable.value(context) else { return false }
+            guard text.extracting(position...).begins(with: literal), let value = variable.value(context) else {
+                return false
+            }
             position += literal.count
             guard text.extracting(position...).begins(with: value.utf8.span) else { return false }
             position += value.utf8.count
@@ -67,9 +72,12 @@ struct Pattern: Hashable, Sendable {
         }
         let rest = text.extracting(position...)
         guard leadingVariableCount == variables.count else {
-            return substitutingVariables(context, from: leadingVariableCount).map { Wildcard.matches($0.span, rest, steps) } ?? false
+            return substitutingVariables(context, from: leadingVariableCount).map {
+                Wildcard.matches($0.span, rest, steps)
+            } ?? false
         }
-        return Wildcard.matches(bytes.span.extracting(start...), rest, literalCount: hasVariables ? 0 : literalCount, steps)
+        return Wildcard.matches(
+            bytes.span.extracting(start...), rest, literalCount: hasVariables ? 0 : literalCount, steps)
     }
 
     /// Returns the pattern with its variables replaced by their values.
@@ -101,7 +109,8 @@ private struct Variable: Hashable, Sendable {
     /// - Parameter content: The text between the braces: `key`, or `key, 'default'`.
     init(_ content: String, at position: Int) {
         let parts = content.split(separator: ",", maxSplits: 1, omittingEmptySubsequences: false).map(\.trimmingSpaces)
-        let isQuoted = parts.count == 1 || parts[1].utf8.count >= 2 && parts[1].hasPrefix("'") && parts[1].hasSuffix("'")
+        let isQuoted =
+            parts.count == 1 || parts[1].utf8.count >= 2 && parts[1].hasPrefix("'") && parts[1].hasSuffix("'")
         self.position = position
         key = isQuoted && !parts[0].isEmpty ? ConditionKey(String(parts[0])) : nil
         fallback = isQuoted && parts.count == 2 ? String(parts[1].dropFirst().dropLast()) : nil

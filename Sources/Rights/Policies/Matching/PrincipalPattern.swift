@@ -35,7 +35,8 @@ enum PrincipalPattern: Hashable, Sendable {
         case .id(let id):
             caller.identityID.map(id.isSame) == true ? (caller.kind == .identity ? .caller : .session) : nil
         case .service(let name): caller.kind == .service && name.isSame(as: caller.arn) ? .caller : nil
-        case .federated(let name): caller.kind == .webIdentity && Issuer.isProvider(caller.arn, namedBy: name) ? .caller : nil
+        case .federated(let name):
+            caller.kind == .webIdentity && Issuer.isProvider(caller.arn, namedBy: name) ? .caller : nil
         case .nobody: nil
         }
     }
@@ -69,14 +70,16 @@ struct IdentityARN: Hashable, Sendable {
 
     fileprivate init?(_ text: String) {
         let fields = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields.count == 6, fields[0] == "arn", fields[1].hasPrefix("aws"), fields[3].isEmpty, fields[4].utf8.isAccountID,
+        guard fields.count == 6, fields[0] == "arn", fields[1].hasPrefix("aws"), fields[3].isEmpty,
+            fields[4].utf8.isAccountID,
             !fields[5].utf8.contains(where: { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") })
         else { return nil }
         let path = fields[5].split(separator: "/", omittingEmptySubsequences: false)
         isRoot = fields[2] == "iam" && fields[5] == "root"
         let isNamed = path.count > 1 && path.last?.isEmpty == false
         switch (fields[2], path[0]) {
-        case ("iam", "user"), ("iam", "role"), ("sts", "assumed-role"), ("sts", "federated-user"): guard isNamed else { return nil }
+        case ("iam", "user"), ("iam", "role"), ("sts", "assumed-role"), ("sts", "federated-user"):
+            guard isNamed else { return nil }
         default: guard isRoot else { return nil }
         }
         self.text = text
@@ -89,7 +92,9 @@ struct IdentityARN: Hashable, Sendable {
         if text.isSame(as: caller.arn) { return .caller }
         switch caller.kind {
         case .roleSession:
-            guard let roleName, account.isSame(as: caller.account), partition.isSame(as: caller.partition) else { return nil }
+            guard let roleName, account.isSame(as: caller.account), partition.isSame(as: caller.partition) else {
+                return nil
+            }
             return roleName.isSameIgnoringCase(as: caller.sessionIssuer) ? .session : nil
         case .federatedUser: return text.isSame(as: caller.sessionIssuer) ? .session : nil
         case .root, .identity, .service, .webIdentity, .anonymous: return nil

@@ -43,6 +43,8 @@ enum ResourcePattern: Hashable, Sendable {
         // Both heads have exactly five colons, so a wildcard cannot span one.
         guard head.matches(text.extracting(first: resource.headByteCount), context, steps) else { return false }
         if rest.matches(text.extracting(resource.headByteCount...), context, steps) { return true }
-        return resource.optionalSuffixByteCount > 0 && rest.matches(text.extracting(resource.headByteCount..<text.count - resource.optionalSuffixByteCount), context, steps)
+        return resource.optionalSuffixByteCount > 0
+            && rest.matches(
+                text.extracting(resource.headByteCount..<text.count - resource.optionalSuffixByteCount), context, steps)
     }
 }

@@ -79,7 +79,9 @@ extension Span<UInt8> {
     }
 
     /// Folds case via upper case, which unifies all forms of a letter.
-    private var caseFolded: String { withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }.uppercased().lowercased() }
+    private var caseFolded: String {
+        withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }.uppercased().lowercased()
+    }
 }
 
 extension String {

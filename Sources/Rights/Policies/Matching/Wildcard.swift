@@ -12,8 +12,11 @@ enum Wildcard {
     /// product of the lengths, most steps compare eight bytes, and there is no recursion.
     ///
     /// - Parameter literalCount: The number of leading bytes known to contain no wildcard.
-    static func matches(_ pattern: Span<UInt8>, _ text: Span<UInt8>, literalCount: Int = 0, _ steps: StepBudget) -> Bool {
-        guard steps.take(1 + literalCount / 64), text.begins(with: pattern.extracting(first: literalCount)) else { return false }
+    static func matches(_ pattern: Span<UInt8>, _ text: Span<UInt8>, literalCount: Int = 0, _ steps: StepBudget) -> Bool
+    {
+        guard steps.take(1 + literalCount / 64), text.begins(with: pattern.extracting(first: literalCount)) else {
+            return false
+        }
         guard steps.take(1 + (pattern.count - literalCount) / 4) else { return false }
         var part = literalCount..<pattern.end(ofPartAt: literalCount)
         guard var position = end(of: part, in: pattern, at: literalCount, of: text) else { return false }
@@ -21,11 +24,14 @@ enum Wildcard {
             part = part.upperBound + 1..<pattern.end(ofPartAt: part.upperBound + 1)
             if part.upperBound == pattern.count {
                 // The last part must match at the end of the text.
-                guard let start = text.start(ofLast: pattern.extracting(part).characterCount, notBefore: position) else { return false }
+                guard let start = text.start(ofLast: pattern.extracting(part).characterCount, notBefore: position)
+                else { return false }
                 return end(of: part, in: pattern, at: start, of: text) != nil
             }
             while true {
-                let candidate = part.isEmpty || pattern[part.lowerBound] == anyCharacter ? position : text.next(pattern[part.lowerBound], from: position)
+                let candidate =
+                    part.isEmpty || pattern[part.lowerBound] == anyCharacter
+                    ? position : text.next(pattern[part.lowerBound], from: position)
                 guard steps.take(3 + (candidate - position) / 8 + part.count / 4) else { return false }
                 position = candidate
                 if let end = end(of: part, in: pattern, at: position, of: text) {
@@ -41,13 +47,18 @@ enum Wildcard {
 
     /// Matches a part of the pattern that has no `*` at `position`. Returns the end offset in the text, or nil if it
     /// does not match.
-    private static func end(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>) -> Int? {
-        let common = byteCountInCommon(pattern.extracting(part.lowerBound...), text.extracting(position...), countMax: part.count)
+    private static func end(of part: Range<Int>, in pattern: Span<UInt8>, at position: Int, of text: Span<UInt8>)
+        -> Int?
+    {
+        let common = byteCountInCommon(
+            pattern.extracting(part.lowerBound...), text.extracting(position...), countMax: part.count)
         guard let common else { return nil }
         var next = part.lowerBound + common
         var position = position + common
         while next < part.upperBound {
-            guard position < text.count, pattern[next] == text[position] || pattern[next] == anyCharacter else { return nil }
+            guard position < text.count, pattern[next] == text[position] || pattern[next] == anyCharacter else {
+                return nil
+            }
             position = pattern[next] == anyCharacter ? text.characterEnd(position) : position + 1
             next += 1
         }
@@ -69,11 +80,14 @@ enum Wildcard {
                     let textWord = text.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
                     if patternWord != textWord {
                         /// Masks the bytes within `countMax`. The first byte is in the lowest bits.
-                        let compared = countMax - position < 8 ? (1 << UInt64(8 * (countMax - position))) - 1 : UInt64.max
+                        let compared =
+                            countMax - position < 8 ? (1 << UInt64(8 * (countMax - position))) - 1 : UInt64.max
                         /// Masks the pattern bytes that are `?` or part of a multi-byte character.
                         let marks = (((patternWord & highBits) >> 7) &* 0xFF) & compared
                         // A `?` may match several bytes of the text, which shifts everything after it.
-                        if marks != 0, (patternWord ^ ones) & marks | textWord & highBits & compared != 0 { return position }
+                        if marks != 0, (patternWord ^ ones) & marks | textWord & highBits & compared != 0 {
+                            return position
+                        }
                         if (patternWord ^ textWord) & ~marks & compared != 0 { return nil }
                     }
                     position += 8

@@ -47,15 +47,20 @@ extension PolicyError {
     /// Messages for Conclave's own limits and rules, which AWS does not have.
     private var ownMessage: String? {
         switch rule {
-        case .limitExceeded(.statements): "The policy has more than \(Limit.statements.rawValue) statements. Combine some of them."
-        case .limitExceeded(.values): "A list in the policy has more than \(Limit.values.rawValue) values. Use wildcards, or split the list."
-        case .limitExceeded(.patternBytes): "A resource or pattern in the policy is longer than \(Limit.patternBytes.rawValue) bytes. Shorten it."
-        case .tooLong(let characterCountMax) where use != .resource: "The policy has more than \(characterCountMax) characters. Shorten it."
+        case .limitExceeded(.statements):
+            "The policy has more than \(Limit.statements.rawValue) statements. Combine some of them."
+        case .limitExceeded(.values):
+            "A list in the policy has more than \(Limit.values.rawValue) values. Use wildcards, or split the list."
+        case .limitExceeded(.patternBytes):
+            "A resource or pattern in the policy is longer than \(Limit.patternBytes.rawValue) bytes. Shorten it."
+        case .tooLong(let characterCountMax) where use != .resource:
+            "The policy has more than \(characterCountMax) characters. Shorten it."
         case .notJSON(let error) where error.reason == .tooManyValues:
             "The policy has more than \(JSONLimits().values) JSON values in all. Use wildcards, or split the policy."
         case .notJSON(let error) where error.reason == .tooDeep:
             "The policy is nested more than \(PolicyReader.depthMax) levels deep. Check its brackets."
-        case .deniesNobody(let name): "The Deny for \"\(name)\" would match nobody. Write the principal without wildcards and without https://."
+        case .deniesNobody(let name):
+            "The Deny for \"\(name)\" would match nobody. Write the principal without wildcards and without https://."
         case .openToAllIssuers:
             "Principal \"*\" with sts:AssumeRoleWithWebIdentity would trust every token of every provider. Name the provider under Federated."
         case .unknownProviderKey(let key):

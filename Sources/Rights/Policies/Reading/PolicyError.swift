@@ -110,7 +110,9 @@ extension PolicyError.Rule {
     var order: Int {
         switch self {
         case .tooLong: 0
-        case .notJSON, .malformed, .unknownElement, .contradiction, .limitExceeded, .forbiddenCharacter, .missing(.statement), .missing(.effect): 1
+        case .notJSON, .malformed, .unknownElement, .contradiction, .limitExceeded, .forbiddenCharacter,
+            .missing(.statement), .missing(.effect):
+            1
         case .prohibited, .missing(.principal): 2
         case .oldVersion: 3
         case .conditionValue: 4

@@ -8,7 +8,9 @@ extension PolicyReader {
         guard case .object(let operators) = json else { throw failure(.malformed(.condition)) }
         var conditions: [Condition] = []
         for member in operators {
-            guard let comparison = ConditionOperator(member.name) else { throw failure(.malformed(.condition), member.name) }
+            guard let comparison = ConditionOperator(member.name) else {
+                throw failure(.malformed(.condition), member.name)
+            }
             guard case .object(let keys) = member.value, !keys.isEmpty else { throw failure(.malformed(.condition)) }
             for key in keys {
                 guard !key.name.isEmpty else { throw failure(.malformed(.condition)) }
@@ -19,7 +21,8 @@ extension PolicyReader {
                 conditions.append(
                     Condition(
                         text: "\(member.name) \(key.name)", comparison: comparison, key: ConditionKey(key.name),
-                        values: compile(written, for: comparison.comparison), lowercasedValues: addresses, originalValues: written, isInDeny: !isAllow, use: use))
+                        values: compile(written, for: comparison.comparison), lowercasedValues: addresses,
+                        originalValues: written, isInDeny: !isAllow, use: use))
             }
         }
         return conditions
@@ -57,14 +60,18 @@ extension PolicyReader {
     }
 
     private mutating func patterns(_ texts: [String]) -> [Pattern] {
-        if texts.contains(where: { $0.utf8.count > PolicyError.Limit.patternBytes.rawValue }) { recordViolation(.limitExceeded(.patternBytes)) }
+        if texts.contains(where: { $0.utf8.count > PolicyError.Limit.patternBytes.rawValue }) {
+            recordViolation(.limitExceeded(.patternBytes))
+        }
         return texts.map { Pattern($0.utf8, variables.union(.wildcards)) }
     }
 
     private mutating func arns(_ texts: [String]) -> [Pattern] {
         let patterns = patterns(texts)
         // A variable may supply the missing ARN fields.
-        let arns = patterns.filter { $0.hasVariables || $0.bytes == [Wildcard.anySequence] || $0.bytes.span.lastARNFieldOffset != nil }
+        let arns = patterns.filter {
+            $0.hasVariables || $0.bytes == [Wildcard.anySequence] || $0.bytes.span.lastARNFieldOffset != nil
+        }
         if arns.count < patterns.count { recordViolation(.conditionValue) }
         return arns
     }
@@ -77,7 +84,9 @@ extension PolicyReader {
     }
 
     /// Yields `unreadable` if no value parses, so that even a negated condition fails (section 3.2).
-    private mutating func comparableValues<Value>(_ texts: [String], _ read: (String) -> Value?, _ make: ([Value]) -> ConditionValues) -> ConditionValues {
+    private mutating func comparableValues<Value>(
+        _ texts: [String], _ read: (String) -> Value?, _ make: ([Value]) -> ConditionValues
+    ) -> ConditionValues {
         let values = parseValues(texts, read)
         return values.isEmpty && !texts.isEmpty ? .unreadable : make(values)
     }

@@ -26,7 +26,9 @@ extension PolicyReader {
             switch principal {
             case .service(let name), .federated(let name):
                 let hasScheme = name.split(separator: ":").dropFirst().contains { $0.hasPrefix("//") }
-                if hasScheme || name.contains(where: { $0 == "*" || $0 == "?" }) { recordViolation(.deniesNobody(Self.excerpt(name[...]))) }
+                if hasScheme || name.contains(where: { $0 == "*" || $0 == "?" }) {
+                    recordViolation(.deniesNobody(Self.excerpt(name[...])))
+                }
             case .everyone, .account, .identity, .id, .nobody: break
             }
         }

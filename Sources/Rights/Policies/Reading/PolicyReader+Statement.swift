@@ -6,14 +6,16 @@ extension PolicyReader {
     ]
     /// The actions allowed in a trust policy (iam-api.md 7.1). Case-sensitive.
     private static let trustActions: Set<String> = [
-        "sts:AssumeRole", "sts:AssumeRoleWithWebIdentity", "sts:AssumeRoleWithSAML", "sts:TagSession", "sts:SetSourceIdentity",
+        "sts:AssumeRole", "sts:AssumeRoleWithWebIdentity", "sts:AssumeRoleWithSAML", "sts:TagSession",
+        "sts:SetSourceIdentity",
     ]
 
     mutating func readStatement(_ json: JSONValue) throws(PolicyError) -> Statement {
         let members = try members(json, of: .statement, allowed: Self.elements)
         let isAllow = try readEffect(members[.effect])
         return Statement(
-            sid: try readSid(members[.sid]), isAllow: isAllow, principals: try readPrincipals(members, isAllow: isAllow),
+            sid: try readSid(members[.sid]), isAllow: isAllow,
+            principals: try readPrincipals(members, isAllow: isAllow),
             actions: try readActions(members, isAllow: isAllow), resources: try readResources(members),
             conditions: try readConditions(members[.condition], isAllow: isAllow))
     }
@@ -50,7 +52,8 @@ extension PolicyReader {
 
     // MARK: Actions
 
-    private mutating func readActions(_ members: Members, isAllow: Bool) throws(PolicyError) -> InvertibleList<Pattern> {
+    private mutating func readActions(_ members: Members, isAllow: Bool) throws(PolicyError) -> InvertibleList<Pattern>
+    {
         guard let (json, isInverted) = try either(.action, or: .notAction, members) else {
             recordViolation(.missing(.action))
             return InvertibleList(entries: [], isInverted: false)
@@ -58,9 +61,13 @@ extension PolicyReader {
         var patterns: [Pattern] = []
         for text in try texts(json, of: .action) {
             if use == .trust, isInverted || !Self.trustActions.contains(text) { recordViolation(.invalidTrustAction) }
-            if !isStored, let flaw = violation(ofAction: text, grants: isAllow != isInverted) { recordViolation(flaw, text) }
+            if !isStored, let flaw = violation(ofAction: text, grants: isAllow != isInverted) {
+                recordViolation(flaw, text)
+            }
             // Section 2.1: an empty name, or one with whitespace, matches no action.
-            guard !text.isEmpty, !text.hasSuffix(":"), text.utf8.allSatisfy({ $0 > UInt8(ascii: " ") }) else { continue }
+            guard !text.isEmpty, !text.hasSuffix(":"), text.utf8.allSatisfy({ $0 > UInt8(ascii: " ") }) else {
+                continue
+            }
             patterns.append(Pattern(text.utf8.map(PolicyASCII.lowerCased), .wildcards))
         }
         return InvertibleList(entries: patterns, isInverted: isInverted)
@@ -76,13 +83,19 @@ extension PolicyReader {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count > 1 else { return .noVendor }
         guard parts.count == 2 else { return .tooManyColons }
-        guard !parts[0].isEmpty, parts[0].utf8.allSatisfy(Self.isVendorCharacter) else { return .vendor(Self.excerpt(parts[0])) }
+        guard !parts[0].isEmpty, parts[0].utf8.allSatisfy(Self.isVendorCharacter) else {
+            return .vendor(Self.excerpt(parts[0]))
+        }
         let extraCharacters = grants ? "*?_, " : "*?_"
-        let isName = !parts[1].isEmpty && parts[1].utf8.allSatisfy { Self.isVendorCharacter($0) || extraCharacters.utf8.contains($0) }
+        let isName =
+            !parts[1].isEmpty
+            && parts[1].utf8.allSatisfy { Self.isVendorCharacter($0) || extraCharacters.utf8.contains($0) }
         return isName ? nil : .malformed(.action)
     }
 
-    private static func isVendorCharacter(_ byte: UInt8) -> Bool { PolicyASCII.isLetterOrDigit(byte) || byte == UInt8(ascii: "-") }
+    private static func isVendorCharacter(_ byte: UInt8) -> Bool {
+        PolicyASCII.isLetterOrDigit(byte) || byte == UInt8(ascii: "-")
+    }
 
     // MARK: Resources
 
@@ -97,7 +110,9 @@ extension PolicyReader {
         var patterns: [ResourcePattern] = []
         for text in try texts(json, of: .resource) {
             if !isStored, let flaw = violation(ofResource: text) { recordViolation(flaw) }
-            if text.utf8.count > PolicyError.Limit.patternBytes.rawValue { recordViolation(.limitExceeded(.patternBytes)) }
+            if text.utf8.count > PolicyError.Limit.patternBytes.rawValue {
+                recordViolation(.limitExceeded(.patternBytes))
+            }
             if let pattern = ResourcePattern(text, variables: variables, use: use) { patterns.append(pattern) }
         }
         return InvertibleList(entries: patterns, isInverted: isInverted)
@@ -108,7 +123,9 @@ extension PolicyReader {
     private func violation(ofResource text: String) -> PolicyError.Rule? {
         if text == "*" { return nil }
         let fields = text.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
-        guard fields[0] == "arn", fields.count == 6 || use == .identity && fields.count >= 3, fields.last?.isEmpty == false else {
+        guard fields[0] == "arn", fields.count == 6 || use == .identity && fields.count >= 3,
+            fields.last?.isEmpty == false
+        else {
             return .resourceFormat(Self.excerpt(text[...]))
         }
         guard fields[1].hasPrefix("aws") || fields[1] == "*" else {

@@ -9,7 +9,9 @@ extension PolicyReader {
     /// - Returns: The effective statements.
     mutating func readTrust(_ statements: [Statement]) -> [Statement] {
         if !isStored {
-            for statement in statements where statement.isAllow && statement.covers(Self.assumeRoleWithWebIdentity) { checkIsRestricted(statement) }
+            for statement in statements where statement.isAllow && statement.covers(Self.assumeRoleWithWebIdentity) {
+                checkIsRestricted(statement)
+            }
             checkIssuersOfKeys(statements)
         }
         return statements.map(\.withoutHostNameGrants)
@@ -17,20 +19,28 @@ extension PolicyReader {
 
     private mutating func checkIsRestricted(_ statement: Statement) {
         let principals = statement.principals?.entries ?? []
-        if principals.contains(.everyone), !statement.conditions.contains(where: \.keepsPublicTokensOut) { recordViolation(.openToAllIssuers) }
+        if principals.contains(.everyone), !statement.conditions.contains(where: \.keepsPublicTokensOut) {
+            recordViolation(.openToAllIssuers)
+        }
         var checked: Set<String> = []
         for case .federated(let provider) in principals {
-            guard let issuer = Issuer(provider: provider), let known = PublicIssuer.named(issuer), checked.insert(issuer.name).inserted,
+            guard let issuer = Issuer(provider: provider), let known = PublicIssuer.named(issuer),
+                checked.insert(issuer.name).inserted,
                 !statement.restrictsOwner(at: issuer)
             else { continue }
-            recordViolation(.openToPublic(provider: Self.excerpt(provider[...]), keys: known.claims.prefix(2).map { "\(issuer.name):\($0.key)" }))
+            recordViolation(
+                .openToPublic(
+                    provider: Self.excerpt(provider[...]),
+                    keys: known.claims.prefix(2).map { "\(issuer.name):\($0.key)" }))
         }
     }
 
     /// A key with a misspelled issuer is absent from every request. Rejects such a key where its absence would allow
     /// callers.
     private mutating func checkIssuersOfKeys(_ statements: [Statement]) {
-        guard !statements.contains(where: { $0.isAllow && $0.principals?.entries.contains(.everyone) == true }) else { return }
+        guard !statements.contains(where: { $0.isAllow && $0.principals?.entries.contains(.everyone) == true }) else {
+            return
+        }
         var issuers: [String: Issuer] = [:]
         for case .federated(let provider) in statements.flatMap({ $0.principals?.entries ?? [] }) {
             if let issuer = Issuer(provider: provider) { issuers[issuer.name.lowercased()] = issuer }
@@ -38,10 +48,13 @@ extension PolicyReader {
         guard !issuers.isEmpty else { return }
         // Skip statements that cover AssumeRole: a session that assumes a role carries the keys of its original issuer,
         // which can be any issuer.
-        for statement in statements where statement.covers(Self.assumeRoleWithWebIdentity) && !statement.covers(Self.assumeRole) {
+        for statement in statements
+        where statement.covers(Self.assumeRoleWithWebIdentity) && !statement.covers(Self.assumeRole) {
             for condition in statement.conditions where statement.isAllow != condition.requiresKey {
                 guard case .other(let key) = condition.key, !condition.key.hasServicePrefix else { continue }
-                let names = key.indices.lazy.filter { key[$0] == ":" }.prefix(Self.colonCountMax).map { String(key[..<$0]) }
+                let names = key.indices.lazy.filter { key[$0] == ":" }.prefix(Self.colonCountMax).map {
+                    String(key[..<$0])
+                }
                 let named = Array(names).compactMap { Issuer(provider: $0) }.compactMap { issuers[$0.name] }
                 guard !named.contains(where: { $0.claim(referencedBy: condition.key) != nil }) else { continue }
                 return recordViolation(.unknownProviderKey(Self.excerpt(key[...])))
@@ -60,21 +73,26 @@ extension ConditionKey {
 }
 
 extension Statement {
-    func covers(_ action: Action) -> Bool { actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, StepBudget()) } }
+    func covers(_ action: Action) -> Bool {
+        actions.selects { $0.matches(action.lowercasedName.span, { _ in nil }, StepBudget()) }
+    }
 
     /// The statement without its ineffective host name principals. A host name in place of a provider's ARN always
     /// applies in a Deny. In an Allow it applies only to Google, as in AWS, and only if the statement is restricted:
     /// release 0.8.0 stored such statements without applying them, and an upgrade must not open the role to everyone.
     fileprivate var withoutHostNameGrants: Statement {
         guard isAllow, let principals, !principals.isInverted else { return self }
-        let isRestricted = Issuer(provider: Issuer.google).map { google in conditions.contains { $0.restrictsOwner(at: google) } } ?? false
+        let isRestricted =
+            Issuer(provider: Issuer.google).map { google in conditions.contains { $0.restrictsOwner(at: google) } }
+            ?? false
         let trustsGoogle = isRestricted || !covers(PolicyReader.assumeRoleWithWebIdentity)
         let entries = principals.entries.filter { principal in
             guard case .federated(let provider) = principal, !provider.hasPrefix("arn:") else { return true }
             return trustsGoogle && Issuer(provider: provider)?.name == Issuer.google
         }
         return Statement(
-            sid: sid, isAllow: true, principals: InvertibleList(entries: entries, isInverted: false), actions: actions, resources: resources,
+            sid: sid, isAllow: true, principals: InvertibleList(entries: entries, isInverted: false), actions: actions,
+            resources: resources,
             conditions: conditions)
     }
 }
@@ -82,7 +100,8 @@ extension Statement {
 extension Condition {
     /// Keys that only callers with an access key have.
     static let signedRequestKeys: Set<KnownKey> = [
-        .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .userName, .externalID,
+        .principalARN, .principalAccount, .principalOrganization, .principalOrganizationPaths, .userID, .userName,
+        .externalID,
     ]
 
     /// Whether the condition fails for an outsider's token, whichever public issuer it comes from.

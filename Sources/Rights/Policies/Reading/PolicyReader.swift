@@ -54,9 +54,12 @@ struct PolicyReader {
     mutating func read(_ document: String) throws(PolicyError) -> [Statement] {
         let characterCountMax = use == .resource ? Self.resourceCharacterCountMax : Self.characterCountMax
         // Check the length first, since it bounds the cost of parsing.
-        guard isStored || document.unicodeScalars.count <= characterCountMax else { throw failure(.tooLong(characterCountMax: characterCountMax)) }
+        guard isStored || document.unicodeScalars.count <= characterCountMax else {
+            throw failure(.tooLong(characterCountMax: characterCountMax))
+        }
         if !isStored, let index = document.unicodeScalars.firstIndex(where: { !Self.isAllowedCharacter($0) }) {
-            location = PolicyError.Location(offset: document.utf8.distance(from: document.startIndex, to: index), in: document)
+            location = PolicyError.Location(
+                offset: document.utf8.distance(from: document.startIndex, to: index), in: document)
             recordViolation(.forbiddenCharacter)
             location = nil
         }
@@ -67,7 +70,9 @@ struct PolicyReader {
             json = try JSONReader.read(document.utf8.span.bytes, limits: limits)
         } catch {
             // A location is not useful if the text contains no object at all.
-            if document.utf8.contains(UInt8(ascii: "{")) { location = PolicyError.Location(offset: error.position, in: document) }
+            if document.utf8.contains(UInt8(ascii: "{")) {
+                location = PolicyError.Location(offset: error.position, in: document)
+            }
             throw failure(.notJSON(error))
         }
         let members = try members(json, of: .statement, allowed: [.version, .id, .statement])
@@ -114,11 +119,15 @@ struct PolicyReader {
     /// Returns an object's members, rejecting any that are not in `allowed`.
     ///
     /// - Parameter element: The element that the object represents, for error reporting.
-    func members(_ json: JSONValue, of element: PolicyError.Element, allowed: Set<PolicyError.Element>) throws(PolicyError) -> Members {
+    func members(_ json: JSONValue, of element: PolicyError.Element, allowed: Set<PolicyError.Element>)
+        throws(PolicyError) -> Members
+    {
         guard case .object(let members) = json else { throw failure(.malformed(element)) }
         var result: Members = [:]
         for member in members {
-            guard let name = PolicyError.Element(rawValue: member.name), allowed.contains(name) else { throw failure(.unknownElement, member.name) }
+            guard let name = PolicyError.Element(rawValue: member.name), allowed.contains(name) else {
+                throw failure(.unknownElement, member.name)
+            }
             result[name] = member.value
         }
         return result

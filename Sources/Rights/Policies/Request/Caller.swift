@@ -28,7 +28,8 @@ package struct Caller: Hashable, Sendable {
     let sessionIssuer: String
 
     private init(_ kind: Kind, _ arn: String, id: String? = nil, sessionIssuer: String = "") {
-        let fields = kind == .service || kind == .webIdentity ? [] : arn.split(separator: ":", omittingEmptySubsequences: false)
+        let fields =
+            kind == .service || kind == .webIdentity ? [] : arn.split(separator: ":", omittingEmptySubsequences: false)
         self.kind = kind
         self.arn = arn
         account = fields.count > 4 ? String(fields[4]) : ""
@@ -39,7 +40,9 @@ package struct Caller: Hashable, Sendable {
 
     package static let anonymous = Caller(.anonymous, "")
 
-    package static func root(of account: String, partition: String = "aws") -> Caller { Caller(.root, "arn:\(partition):iam::\(account):root") }
+    package static func root(of account: String, partition: String = "aws") -> Caller {
+        Caller(.root, "arn:\(partition):iam::\(account):root")
+    }
 
     /// - Parameter arn: The ARN of a user, or in a simulation of a role.
     /// - Parameter id: The unique ID: `AIDA...` or `AROA...`.

@@ -22,7 +22,9 @@ package struct ResourceName: Hashable, Sendable {
             if PolicyASCII.lowerCased(bytes[position]) != bytes[position] { hasCapitals = true }
         }
         let head = arn.utf8.prefix(headCount)
-        text = hasCapitals ? String(decoding: head.map(PolicyASCII.lowerCased) + arn.utf8.dropFirst(headCount), as: UTF8.self) : arn
+        text =
+            hasCapitals
+            ? String(decoding: head.map(PolicyASCII.lowerCased) + arn.utf8.dropFirst(headCount), as: UTF8.self) : arn
         self.headByteCount = headCount
         account = owner ?? String(decoding: head.dropFirst(accountStart).dropLast(), as: UTF8.self)
     }

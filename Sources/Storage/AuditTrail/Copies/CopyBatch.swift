@@ -25,7 +25,8 @@ package struct CopyBatch: Codable, Sendable {
         /// The source's chain does not continue from the holder's head.
         case divergence
         /// Consecutive frames, of which the last one begins at `lastOffset`.
-        case frames(start: ChainHead, end: ChainHead, lastOffset: Int, beginsFile: Bool, place: CopyPosition.FilePosition)
+        case frames(
+            start: ChainHead, end: ChainHead, lastOffset: Int, beginsFile: Bool, place: CopyPosition.FilePosition)
         /// A whole compressed file.
         case packed(first: UInt64, last: UInt64)
     }
@@ -65,7 +66,10 @@ extension ChainReader {
         let oldest = max(first, files.first?.first ?? head.count + 1)
         guard known.count < head.count else { return CopyBatch(content: .divergence, oldest: oldest, head: head) }
         for file in files where file.last > known.count && file.last >= file.first {
-            guard let (content, bytes) = try packedPart(file, position) ?? tail(of: file, position) ?? frames(of: file, after: known) else { continue }
+            guard
+                let (content, bytes) = try packedPart(file, position) ?? tail(of: file, position)
+                    ?? frames(of: file, after: known)
+            else { continue }
             return CopyBatch(content: content, oldest: oldest, head: head, bytes: bytes)
         }
         return CopyBatch(content: .nothing, oldest: oldest, head: head)
@@ -74,7 +78,8 @@ extension ChainReader {
     private typealias Part = (content: CopyBatch.Content, bytes: [UInt8])
 
     private func packedPart(_ file: TrailFile, _ position: CopyPosition) throws -> Part? {
-        guard position.takesPacked, file.first >= first, file.first > position.head.count || file.first == position.openFile,
+        guard position.takesPacked, file.first >= first,
+            file.first > position.head.count || file.first == position.openFile,
             let byteCount = directory.packedByteCount(of: file), byteCount <= CopyBatch.byteCountMax,
             let opened = try TrailFileHandle(directory.path(file.first, "packed"))
         else { return nil }
@@ -84,7 +89,8 @@ extension ChainReader {
     /// Handles the usual case, in which the holder's last record ends where the last batch did.
     private func tail(of file: TrailFile, _ position: CopyPosition) throws -> Part? {
         let linkByteCount = 17
-        guard let place = position.place, place.file == file.first, (FileContent.headerByteCount..<TrailDirectory.fileByteCount).contains(place.offset),
+        guard let place = position.place, place.file == file.first,
+            (FileContent.headerByteCount..<TrailDirectory.fileByteCount).contains(place.offset),
             let opened = try TrailFileHandle(directory.path(file.first, "records"))
         else { return nil }
         opened.seek(to: place.offset - linkByteCount)
@@ -95,7 +101,8 @@ extension ChainReader {
             var offset = 0
             var last = RecordFrame?.none
             while head.count < file.last, let (record, link) = RecordFrame.parts(of: bytes.part(from: offset)) {
-                last = RecordFrame(head: ChainHead(count: head.count + 1, link: link), previous: head.link, record: record)
+                last = RecordFrame(
+                    head: ChainHead(count: head.count + 1, link: link), previous: head.link, record: record)
                 head = ChainHead(count: head.count + 1, link: link)
                 offset = offset + record.count + RecordFrame.overheadByteCount
             }
@@ -124,7 +131,8 @@ extension ChainReader {
                 let last = frames[run.last { frames[$0].hasValidLink(key) } ?? start]
                 let range = last.range(in: bytes)
                 let part = CopyBatch.Content.frames(
-                    start: head, end: last.head, lastOffset: range.lowerBound - offset, beginsFile: head.count + 1 == file.first,
+                    start: head, end: last.head, lastOffset: range.lowerBound - offset,
+                    beginsFile: head.count + 1 == file.first,
                     place: .init(file: file.first, offset: range.upperBound))
                 return (part, Array(bytes[offset..<range.upperBound]))
             }

@@ -28,7 +28,8 @@ struct CopyMetadata: Equatable {
 
     /// - Returns: Nil if the file is missing or fails authentication.
     static func read(in directory: TrailDirectory) throws -> CopyMetadata? {
-        guard let bytes = try TrailFileHandle(path(in: directory))?.read(64 << 10), case let body = Array(bytes.dropFirst(Digest.byteCount)),
+        guard let bytes = try TrailFileHandle(path(in: directory))?.read(64 << 10),
+            case let body = Array(bytes.dropFirst(Digest.byteCount)),
             bytes.starts(with: authenticator(body, directory.key))
         else { return nil }
         return try ByteReader.decode(body.span.bytes) { reader throws(DecodingFailure) in

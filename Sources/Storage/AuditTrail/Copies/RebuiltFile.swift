@@ -29,7 +29,9 @@ package struct RebuiltFile: Sendable {
         var record = [UInt8]()
         var frame = [UInt8]()
         entry.record.write(to: &record)
-        let next = record.withUnsafeBytes { RecordFrame.write($0.part(from: 4), after: head, directory.key, to: &frame) }
+        let next = record.withUnsafeBytes {
+            RecordFrame.write($0.part(from: 4), after: head, directory.key, to: &frame)
+        }
         guard next == entry.head else { return .hashMismatch }
         guard bytes.count + frame.count <= TrailDirectory.fileByteCount else { return .full }
         bytes += frame
@@ -61,7 +63,10 @@ extension ChainReader {
         let next = files.first { $0.first > finding.record }
         // A missing file would appear to be part of the previous file, which is intact and need not be rewritten.
         let isMissing = finding.file.flatMap { UInt64($0.prefix(16)) } == finding.record
-        return ((isMissing ? finding.record : containing?.first ?? finding.record)...(next.map { $0.first - 1 } ?? head.count), next == nil)
+        return (
+            (isMissing ? finding.record : containing?.first ?? finding.record)...(next.map { $0.first - 1 }
+                ?? head.count), next == nil
+        )
     }
 }
 
@@ -70,14 +75,21 @@ extension Trail {
     package func closeNewestFile() { directory.wantsNewFile.store(true, ordering: .relaxed) }
 
     /// Replaces a damaged file, which must not be the newest. Returns the name under which the damaged file is kept.
-    package func install(_ file: RebuiltFile) throws -> String? { try deletionLock.withLock { _ in try file.install() } }
+    package func install(_ file: RebuiltFile) throws -> String? {
+        try deletionLock.withLock { _ in try file.install() }
+    }
 }
 
 extension TrailCopy {
     /// Makes the next batch start a new file.
-    package func closeNewestFile() { filesLock.withLock { _ in state.withLock { 
-    $0.open = nil
-    $0.needsPacking = true } } }
+    package func closeNewestFile() {
+        filesLock.withLock { _ in
+            state.withLock {
+                $0.open = nil
+                $0.needsPacking = true
+            }
+        }
+    }
 
     /// Replaces a damaged file, which must not be the open one. Returns the name under which the damaged file is kept.
     package func install(_ file: RebuiltFile) throws -> String? {
@@ -89,6 +101,10 @@ extension TrailCopy {
 
     /// Accepts a loss, so that damage starting at this record is no longer reported as a finding.
     package func accept(lossAt record: UInt64) throws {
-        try filesLock.withLock { _ in try updateMark { mark in mark.accepted = mark.accepted.filter { $0 != record && $0 >= mark.first } + [record] } }
+        try filesLock.withLock { _ in
+            try updateMark { mark in
+                mark.accepted = mark.accepted.filter { $0 != record && $0 >= mark.first } + [record]
+            }
+        }
     }
 }

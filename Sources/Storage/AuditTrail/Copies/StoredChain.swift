@@ -8,9 +8,10 @@ package struct ChainID: Hashable, Codable, Sendable {
     /// copies still have.
     package let branch: UInt64?
 
-    package init(node: UInt64, branch: UInt64? = nil) { 
-    self.node = node
-    self.branch = branch }
+    package init(node: UInt64, branch: UInt64? = nil) {
+        self.node = node
+        self.branch = branch
+    }
 
     /// Derives the branch number from a record's hash, so that all holders agree on it. It is far above any node ID.
     init(node: UInt64, branchAt record: ChainHead) { self.init(node: node, branch: record.link.high >> 2 | 1 << 62) }
@@ -40,7 +41,10 @@ package struct StoredChain: Equatable, Codable, Sendable {
     /// Whether the record at the anchor's position differs from the one that the cluster has anchored.
     package let contradictsAnchor: Bool
 
-    package init(_ chain: ChainID, holder: UInt64, first: UInt64, head: ChainHead, lastTime: Int64? = nil, contradictsAnchor: Bool = false) {
+    package init(
+        _ chain: ChainID, holder: UInt64, first: UInt64, head: ChainHead, lastTime: Int64? = nil,
+        contradictsAnchor: Bool = false
+    ) {
         self.chain = chain
         self.holder = holder
         self.first = first

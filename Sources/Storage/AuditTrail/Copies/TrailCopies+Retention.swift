@@ -25,7 +25,8 @@ extension TrailCopies {
                     if let open = state.open, hasEnded || .now - open.since > Self.fileAgeMax { state.open = nil }
                     return state.open?.first
                 }
-                for file in try copy.reader.files() where file.first != open && copy.directory.packedByteCount(of: file) == nil {
+                for file in try copy.reader.files()
+                where file.first != open && copy.directory.packedByteCount(of: file) == nil {
                     guard .now < deadline else { return }
                     try copy.directory.pack(file, with: .zstd, at: time)
                 }
@@ -41,18 +42,24 @@ extension TrailCopies {
     /// - Parameter oldest: Files compressed before this time have expired.
     /// - Parameter announce: Called with the range and the reason before a chain's records are deleted.
     /// - Returns: The total size in bytes of the remaining compressed files.
-    package func prune(toByteCount limit: Int, oldest: Int64, announce: (ChainID, ClosedRange<UInt64>, String) -> Void) throws -> Int {
+    package func prune(toByteCount limit: Int, oldest: Int64, announce: (ChainID, ClosedRange<UInt64>, String) -> Void)
+        throws -> Int
+    {
         var plans = try all.map { try PrunePlan($0, isExact: false) }
         var total: Int { plans.reduce(0) { $0 + $1.byteCount } }
         // Recount with authenticated sizes, so that padding a file cannot cause records to be deleted.
         if total > limit { plans = try plans.map { try PrunePlan($0.copy, isExact: true) } }
         for index in plans.indices {
-            while let file = plans[index].next, try plans[index].copy.directory.summary(of: file)?.packedAt ?? .max < oldest {
+            while let file = plans[index].next,
+                try plans[index].copy.directory.summary(of: file)?.packedAt ?? .max < oldest
+            {
                 plans[index].drop(for: "age")
             }
         }
         while total > limit,
-            let index = plans.indices.filter({ plans[$0].next != nil }).max(by: { plans[$0].byteCount < plans[$1].byteCount })
+            let index = plans.indices.filter({ plans[$0].next != nil }).max(by: {
+                plans[$0].byteCount < plans[$1].byteCount
+            })
         {
             plans[index].drop(for: "size")
         }
@@ -76,7 +83,12 @@ private struct PrunePlan {
         let directory = copy.directory
         // Includes files before the mark's first record, which a crash may have left.
         files = try directory.files(through: reader.head.count).map { file in
-            (file, try directory.packedByteCount(of: file).map { isExact ? try directory.summary(of: file)?.fileByteCount ?? 0 : $0 })
+            (
+                file,
+                try directory.packedByteCount(of: file).map {
+                    isExact ? try directory.summary(of: file)?.fileByteCount ?? 0 : $0
+                }
+            )
         }[...]
         self.copy = copy
         head = reader.head

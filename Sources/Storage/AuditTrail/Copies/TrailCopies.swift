@@ -19,16 +19,19 @@ package final class TrailCopies: Sendable {
     /// Performs no I/O.
     ///
     /// - Parameter key: Returns the HMAC key of a node's chain.
-    package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) { 
-    self.path = path
-    self.key = key }
+    package init(path: String, key: @escaping @Sendable (UInt64) -> HMACKey) {
+        self.path = path
+        self.key = key
+    }
 
     package var all: [TrailCopy] { copies.withLock { Array($0.values) } }
     package subscript(chain: ChainID) -> TrailCopy? { copies.withLock { $0[chain] } }
 
     /// Describes the non-empty copies, omitting branches whose records are also in their node's current chain.
     package func holdings(on holder: UInt64) -> [StoredChain] {
-        all.filter { copy in restored.withLock { $0[copy.chain] } != true }.map { $0.holding(on: holder) }.filter { !$0.isEmpty }
+        all.filter { copy in restored.withLock { $0[copy.chain] } != true }.map { $0.holding(on: holder) }.filter {
+            !$0.isEmpty
+        }
     }
 
     /// The chains that have a directory on disk.
@@ -43,7 +46,9 @@ package final class TrailCopies: Sendable {
     package func open(_ chain: ChainID, anchored: UInt64) throws -> TrailCopy {
         try openLock.withLock { _ in
             if let copy = self[chain] { return copy }
-            let copy = try TrailCopy(chain, path: "\(path)/\(chain.folder)", key: key(chain.node), anchored: chain.branch == nil ? anchored : .max)
+            let copy = try TrailCopy(
+                chain, path: "\(path)/\(chain.folder)", key: key(chain.node),
+                anchored: chain.branch == nil ? anchored : .max)
             copies.withLock { $0[chain] = copy }
             return copy
         }
@@ -57,8 +62,13 @@ package final class TrailCopies: Sendable {
         var space = statvfs()
         var own = stat()
         var otherStatus = stat()
-        guard statvfs(path, &space) == 0, stat(path, &own) == 0 else { throw FileFailure(operation: .open, path: path, errno: errno) }
-        return (Int(space.f_bavail) * Int(space.f_frsize), stat(other, &otherStatus) != 0 || own.st_dev == otherStatus.st_dev)
+        guard statvfs(path, &space) == 0, stat(path, &own) == 0 else {
+            throw FileFailure(operation: .open, path: path, errno: errno)
+        }
+        return (
+            Int(space.f_bavail) * Int(space.f_frsize),
+            stat(other, &otherStatus) != 0 || own.st_dev == otherStatus.st_dev
+        )
     }
 
     // MARK: Branches
@@ -74,24 +84,32 @@ package final class TrailCopies: Sendable {
             let directory = copy.directory
             let first = max(reader.first, (common?.count ?? 0) + 1)
             let files = try reader.files().filter { $0.last >= first }
-            copy.state.withLock { 
-            $0.open = nil
-            $0.place = nil
-            $0.needsPacking = true }
-            let branch = first > reader.head.count || files.isEmpty ? nil : try saveAsBranch(files, from: first, of: copy)
+            copy.state.withLock {
+                $0.open = nil
+                $0.place = nil
+                $0.needsPacking = true
+            }
+            let branch =
+                first > reader.head.count || files.isEmpty ? nil : try saveAsBranch(files, from: first, of: copy)
             for file in files.reversed() {
                 if let common, file.first <= common.count {
-                    try directory.put(try Self.bytes(of: file, through: common.count, in: directory), as: "records", first: file.first)
+                    try directory.put(
+                        try Self.bytes(of: file, through: common.count, in: directory), as: "records", first: file.first
+                    )
                 } else {
-                    for fileExtension in TrailDirectory.fileExtensions { try DurableFile.remove(directory.path(file.first, fileExtension)) }
+                    for fileExtension in TrailDirectory.fileExtensions {
+                        try DurableFile.remove(directory.path(file.first, fileExtension))
+                    }
                 }
             }
-            copy.state.withLock { 
-            $0.head = common ?? .empty
-            $0.contradictsAnchor = false }
-            try copy.updateMark { 
-            $0.first = min($0.first, (common?.count ?? 0) + 1)
-            $0.accepted = $0.accepted.filter { $0 < first } }
+            copy.state.withLock {
+                $0.head = common ?? .empty
+                $0.contradictsAnchor = false
+            }
+            try copy.updateMark {
+                $0.first = min($0.first, (common?.count ?? 0) + 1)
+                $0.accepted = $0.accepted.filter { $0 < first }
+            }
             try copy.readLastTime()
             restored.withLock { $0 = $0.filter { $0.key.node != copy.chain.node } }
             return branch
@@ -117,15 +135,19 @@ package final class TrailCopies: Sendable {
                 throw FileFailure(operation: .write, path: "\(draft.path)/\(name)", errno: errno)
             }
         }
-        try CopyMetadata(first: first, head: reader.head, accepted: copy.state.withLock { $0.mark.accepted }).write(in: draft)
+        try CopyMetadata(first: first, head: reader.head, accepted: copy.state.withLock { $0.mark.accepted }).write(
+            in: draft)
         try DurableFile.rename(draft.path, to: "\(path)/\(chain.folder)")
         return try open(chain, anchored: .max)
     }
 
-    private static func bytes(of file: TrailFile, through last: UInt64, in directory: TrailDirectory) throws -> [UInt8] {
+    private static func bytes(of file: TrailFile, through last: UInt64, in directory: TrailDirectory) throws -> [UInt8]
+    {
         let content = try directory.content(of: file)
         return content.bytes.withUnsafeBytes { bytes in
-            let end = content.withReadableFrames(directory.key) { frames, _ in frames.last { $0.head.count <= last }?.range(in: bytes).upperBound }
+            let end = content.withReadableFrames(directory.key) { frames, _ in
+                frames.last { $0.head.count <= last }?.range(in: bytes).upperBound
+            }
             return Array(bytes.prefix(end ?? FileContent.headerByteCount))
         }
     }
@@ -134,7 +156,8 @@ package final class TrailCopies: Sendable {
     /// its trail disk.
     package func findRestoredBranches() throws {
         for branch in all where branch.chain.branch != nil && restored.withLock({ $0[branch.chain] }) == nil {
-            guard let present = self[ChainID(node: branch.chain.node)]?.reader, case let lost = branch.reader, lost.head != .empty,
+            guard let present = self[ChainID(node: branch.chain.node)]?.reader, case let lost = branch.reader,
+                lost.head != .empty,
                 present.head.count >= lost.head.count
             else { continue }
             let isRestored = try present.first <= lost.first && present.head(at: lost.head.count) == lost.head

@@ -41,22 +41,33 @@ package final class TrailCopy: Sendable {
         self.chain = chain
         directory = TrailDirectory(path: path, key: key)
         let (found, _) = try directory.recover(anchored: anchored)
-        let mark = try CopyMetadata.read(in: directory) ?? CopyMetadata(first: try directory.files(through: .max).first?.first ?? 1)
-        state.withLock { 
-        $0.mark = mark
-        $0.head = found.count >= mark.first ? found : mark.head }
+        let mark =
+            try CopyMetadata.read(in: directory)
+            ?? CopyMetadata(first: try directory.files(through: .max).first?.first ?? 1)
+        state.withLock {
+            $0.mark = mark
+            $0.head = found.count >= mark.first ? found : mark.head
+        }
         try readLastTime()
     }
 
     package var reader: ChainReader {
-        state.withLock { ChainReader(directory: directory, first: $0.mark.first, head: $0.head, isCopy: true, acceptedLosses: Set($0.mark.accepted)) }
+        state.withLock {
+            ChainReader(
+                directory: directory, first: $0.mark.first, head: $0.head, isCopy: true,
+                acceptedLosses: Set($0.mark.accepted))
+        }
     }
 
-    package var position: CopyPosition { state.withLock { CopyPosition(head: $0.head, openFile: $0.open?.first, place: $0.place) } }
+    package var position: CopyPosition {
+        state.withLock { CopyPosition(head: $0.head, openFile: $0.open?.first, place: $0.place) }
+    }
 
     package func holding(on holder: UInt64) -> StoredChain {
         state.withLock {
-            StoredChain(chain, holder: holder, first: $0.mark.first, head: $0.head, lastTime: $0.lastTime, contradictsAnchor: $0.contradictsAnchor)
+            StoredChain(
+                chain, holder: holder, first: $0.mark.first, head: $0.head, lastTime: $0.lastTime,
+                contradictsAnchor: $0.contradictsAnchor)
         }
     }
 
@@ -85,16 +96,18 @@ package final class TrailCopy: Sendable {
             if before.head == .empty { try updateMark { $0.first = min(first, batch.oldest) } }
             switch batch.content {
             case .nothing, .divergence: break
-            case .packed(let first, let last): try storePacked(batch.bytes, as: TrailFile(first: first, last: last), before)
+            case .packed(let first, let last):
+                try storePacked(batch.bytes, as: TrailFile(first: first, last: last), before)
             case .frames(let start, let end, let lastOffset, let beginsFile, let place):
                 guard start == before.head || start.count > before.head.count, end.count > start.count,
                     let time = timeOfLastRecord(in: batch.bytes, at: lastOffset, from: start, to: end)
                 else { throw Refusal.notAuthentic }
                 try append(batch.bytes, after: start, beginsFile: beginsFile || start != before.head)
-                state.withLock { 
-                $0.head = end
-                $0.lastTime = time
-                $0.place = place }
+                state.withLock {
+                    $0.head = end
+                    $0.lastTime = time
+                    $0.place = place
+                }
             }
         }
     }
@@ -108,17 +121,24 @@ package final class TrailCopy: Sendable {
     }
 
     /// Returns the last record's time, or nil unless `bytes` ends with an authentic record whose head is `end`.
-    private func timeOfLastRecord(in bytes: [UInt8], at offset: Int, from start: ChainHead, to end: ChainHead) -> Int64? {
+    private func timeOfLastRecord(in bytes: [UInt8], at offset: Int, from start: ChainHead, to end: ChainHead) -> Int64?
+    {
         bytes.withUnsafeBytes { bytes in
-            guard offset == 0 || offset > 17, offset < bytes.count, let (record, link) = RecordFrame.parts(of: bytes.part(from: offset)) else { return nil }
-            let frame = RecordFrame(head: end, previous: offset == 0 ? start.link : AuditID(bytes.part(from: offset - 17)), record: record)
-            return link == end.link && frame.range(in: bytes).upperBound == bytes.count && frame.hasValidLink(directory.key) ? frame.time : nil
+            guard offset == 0 || offset > 17, offset < bytes.count,
+                let (record, link) = RecordFrame.parts(of: bytes.part(from: offset))
+            else { return nil }
+            let frame = RecordFrame(
+                head: end, previous: offset == 0 ? start.link : AuditID(bytes.part(from: offset - 17)), record: record)
+            return link == end.link && frame.range(in: bytes).upperBound == bytes.count
+                && frame.hasValidLink(directory.key) ? frame.time : nil
         }
     }
 
     private func append(_ frames: [UInt8], after start: ChainHead, beginsFile: Bool) throws {
-        if var open = state.withLock({ $0.open.take() }), !beginsFile, open.byteCount + frames.count <= TrailDirectory.fileByteCount,
-            let file = try TrailFileHandle(directory.path(open.first, "records"), forWriting: true), file.status.st_size == open.byteCount
+        if var open = state.withLock({ $0.open.take() }), !beginsFile,
+            open.byteCount + frames.count <= TrailDirectory.fileByteCount,
+            let file = try TrailFileHandle(directory.path(open.first, "records"), forWriting: true),
+            file.status.st_size == open.byteCount
         {
             file.seek(to: open.byteCount)
             try file.write(frames)
@@ -141,26 +161,32 @@ package final class TrailCopy: Sendable {
     /// Stores a compressed file unchanged. It may replace the open file only if it starts with that file's bytes and
     /// was not compressed before that file's last record.
     private func storePacked(_ packed: [UInt8], as file: TrailFile, _ before: State) throws {
-        guard file.first > 0, file.last > before.head.count, let (summary, content) = Self.unpack(packed, file, directory.key),
+        guard file.first > 0, file.last > before.head.count,
+            let (summary, content) = Self.unpack(packed, file, directory.key),
             let start = content.start,
-            let (end, time) = content.withFrames({ $0.last.flatMap { $0.hasValidLink(directory.key) ? ($0.head, $0.time) : nil } }), end.count == file.last
+            let (end, time) = content.withFrames({
+                $0.last.flatMap { $0.hasValidLink(directory.key) ? ($0.head, $0.time) : nil }
+            }), end.count == file.last
         else { throw Refusal.notAuthentic }
         if file.first > before.head.count {
             guard start == before.head || start.count > before.head.count else { throw Refusal.notAuthentic }
             try put(packed, as: "packed", first: file.first)
         } else {
-            guard let open = before.open, open.first == file.first, case let own = try directory.content(of: file).bytes,
-                own.count == open.byteCount, own.count <= content.bytes.count, memcmp(own, content.bytes, own.count) == 0,
+            guard let open = before.open, open.first == file.first,
+                case let own = try directory.content(of: file).bytes,
+                own.count == open.byteCount, own.count <= content.bytes.count,
+                memcmp(own, content.bytes, own.count) == 0,
                 summary.packedAt >= before.lastTime ?? .min
             else { throw Refusal.notAuthentic }
             try directory.put(packed, as: "packed", first: file.first)
         }
-        state.withLock { 
-        $0.head = end
-        $0.lastTime = time
-        $0.open = nil
-        $0.place = nil
-        $0.needsPacking = true }
+        state.withLock {
+            $0.head = end
+            $0.lastTime = time
+            $0.open = nil
+            $0.place = nil
+            $0.needsPacking = true
+        }
     }
 
     private static func unpack(_ packed: [UInt8], _ file: TrailFile, _ key: HMACKey) -> (FileSummary, FileContent)? {
@@ -168,13 +194,19 @@ package final class TrailCopy: Sendable {
             case let end = 20 + packed.withUnsafeBytes({ Int($0.number(at: 16) as UInt32) }), end <= packed.count,
             let summary = FileSummary(decoding: Array(packed[20..<end]), for: file, key)
         else { return nil }
-        return (summary, FileContent(file: file, bytes: packing.unpack(Array(packed[end...]), byteCountMax: TrailDirectory.fileByteCount)))
+        return (
+            summary,
+            FileContent(
+                file: file, bytes: packing.unpack(Array(packed[end...]), byteCountMax: TrailDirectory.fileByteCount))
+        )
     }
 
     /// Runs one step of a verification.
     package func verify(_ verification: Verification) throws -> Verification {
         var verification = verification
-        try filesLock.withLock { _ in try verification.advance(in: reader, acceptedInCopy: state.withLock { $0.mark.accepted }) }
+        try filesLock.withLock { _ in
+            try verification.advance(in: reader, acceptedInCopy: state.withLock { $0.mark.accepted })
+        }
         return verification
     }
 

@@ -6,7 +6,9 @@ extension ChainHead {
     /// Returns the head after appending `record`. The new link is the first half of `HMAC-SHA-256(key, count | link |
     /// record)`.
     func adding(_ record: UnsafeRawBufferPointer, _ key: HMACKey) -> ChainHead {
-        let digest = withUnsafeBytes(of: (count.bigEndian, link.high.bigEndian, link.low.bigEndian)) { key.authenticate($0.bytes, record.bytes) }
+        let digest = withUnsafeBytes(of: (count.bigEndian, link.high.bigEndian, link.low.bigEndian)) {
+            key.authenticate($0.bytes, record.bytes)
+        }
         return ChainHead(count: count + 1, link: digest.withUnsafeBytes { AuditID($0) })
     }
 }
@@ -44,19 +46,24 @@ struct RecordFrame {
     func isAuthentic(_ key: HMACKey) -> Bool {
         if hasValidLink(key) { return true }
         guard let predecessor else { return false }
-        return ChainHead(count: head.count - 2, link: predecessor.link).adding(predecessor.record, key).adding(record, key) == head
+        return ChainHead(count: head.count - 2, link: predecessor.link).adding(predecessor.record, key).adding(
+            record, key) == head
     }
 
     /// Parses the frame at the start of `bytes`. Returns nil if there is no complete frame.
     static func parts(of bytes: UnsafeRawBufferPointer) -> (record: UnsafeRawBufferPointer, link: AuditID)? {
         guard bytes.count > overheadByteCount else { return nil }
         let count = Int(bytes.number(at: 0) as UInt32)
-        guard count >= AuditRecord.headerByteCount, count + overheadByteCount <= bytes.count, bytes[count + overheadByteCount - 1] == 0x0A else { return nil }
+        guard count >= AuditRecord.headerByteCount, count + overheadByteCount <= bytes.count,
+            bytes[count + overheadByteCount - 1] == 0x0A
+        else { return nil }
         return (bytes.part(4, count), AuditID(bytes.part(from: 4 + count)))
     }
 
     /// - Returns: The chain head after `record`.
-    static func write(_ record: UnsafeRawBufferPointer, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8]) -> ChainHead {
+    static func write(_ record: UnsafeRawBufferPointer, after head: ChainHead, _ key: HMACKey, to bytes: inout [UInt8])
+        -> ChainHead
+    {
         bytes.write(field: record.bytes, length: .uint32)
         let next = head.adding(record, key)
         next.link.write(to: &bytes)
@@ -82,7 +89,8 @@ struct FileContent {
     /// The chain head before the file's first record, according to the header. Nil if the header is invalid.
     var start: ChainHead? {
         guard bytes.count >= Self.headerByteCount, bytes.starts(with: Self.magic) else { return nil }
-        return ChainHead(count: file.first - 1, link: bytes.withUnsafeBytes { AuditID($0.part(from: Self.magic.count)) })
+        return ChainHead(
+            count: file.first - 1, link: bytes.withUnsafeBytes { AuditID($0.part(from: Self.magic.count)) })
     }
 
     /// The size without the trailing blocks of zeros, which were preallocated but not used.
@@ -90,7 +98,9 @@ struct FileContent {
         var count = bytes.count
         let zeros = [UInt8](repeating: 0, count: 4_096)
         while count > zeros.count,
-            bytes.withUnsafeBytes({ bytes in zeros.withUnsafeBytes { bytes.part(count - $0.count, $0.count).equals(bytes: $0) } })
+            bytes.withUnsafeBytes({ bytes in
+                zeros.withUnsafeBytes { bytes.part(count - $0.count, $0.count).equals(bytes: $0) }
+            })
         {
             count -= zeros.count
         }
@@ -103,9 +113,14 @@ struct FileContent {
             var frames = [RecordFrame]()
             var previous = (start ?? .empty).link
             var rest = bytes.part(from: min(Self.headerByteCount, bytes.count))
-            while case let number = file.first + UInt64(frames.count), number <= file.last, let (record, link) = RecordFrame.parts(of: rest) {
+            while case let number = file.first + UInt64(frames.count), number <= file.last,
+                let (record, link) = RecordFrame.parts(of: rest)
+            {
                 let before = frames.last.map { ($0.previous, $0.record) }
-                frames.append(RecordFrame(head: ChainHead(count: number, link: link), previous: previous, record: record, predecessor: before))
+                frames.append(
+                    RecordFrame(
+                        head: ChainHead(count: number, link: link), previous: previous, record: record,
+                        predecessor: before))
                 previous = link
                 rest = rest.part(from: record.count + RecordFrame.overheadByteCount)
             }

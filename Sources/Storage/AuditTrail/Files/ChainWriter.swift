@@ -13,9 +13,10 @@ struct ChainWriter {
     private var current: (file: TrailFileHandle, room: Int, since: ContinuousClock.Instant)?
     private var frames: [UInt8] = []
 
-    init(_ directory: TrailDirectory, after head: ChainHead) { 
-    self.directory = directory
-    self.head = head }
+    init(_ directory: TrailDirectory, after head: ChainHead) {
+        self.directory = directory
+        self.head = head
+    }
 
     /// Returns once the records are on disk. Takes one sync, unless a file fills up.
     mutating func write(_ records: [UnsafeRawBufferPointer]) throws {
@@ -23,7 +24,9 @@ struct ChainWriter {
         if directory.wantsNewFile.exchange(false, ordering: .relaxed) { current = nil }
         while !rest.isEmpty {
             var (file, room, since) =
-                try current.take() ?? (directory.startFile(after: head), TrailDirectory.fileByteCount - FileContent.headerByteCount, .now)
+                try current.take() ?? (
+                    directory.startFile(after: head), TrailDirectory.fileByteCount - FileContent.headerByteCount, .now
+                )
             var next = head
             frames.removeAll(keepingCapacity: true)
             while let record = rest.first, frames.count + RecordFrame.overheadByteCount + record.count <= room {
@@ -41,6 +44,8 @@ struct ChainWriter {
     mutating func closeFileIfStale() {
         guard let (file, _, since) = current else { return }
         let status = file.status
-        if .now - since > Self.fileAgeMax || status.st_nlink == 0 || status.st_size != TrailDirectory.fileByteCount { current = nil }
+        if .now - since > Self.fileAgeMax || status.st_nlink == 0 || status.st_size != TrailDirectory.fileByteCount {
+            current = nil
+        }
     }
 }

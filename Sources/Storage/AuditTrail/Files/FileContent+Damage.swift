@@ -16,7 +16,10 @@ extension FileContent {
     func withReadableFrames<Result>(_ key: HMACKey, _ body: ([RecordFrame], _ hasGaps: Bool) -> Result) -> Result {
         withFrames { frames in
             // If the last frame is authentic under the expected number, all frames are numbered correctly.
-            if file.last < file.first || frames.last.map({ $0.head.count == file.last && $0.isAuthentic(key) }) == true { return body(frames, false) }
+            if file.last < file.first || frames.last.map({ $0.head.count == file.last && $0.isAuthentic(key) }) == true
+            {
+                return body(frames, false)
+            }
             return bytes.withUnsafeBytes { body(authenticFrames(in: $0, key).map(\.frame), true) }
         }
     }
@@ -42,32 +45,44 @@ extension FileContent {
     /// Whether `gap` contains a zeroed sector. Only the part of the first sector inside the gap counts, since the rest
     /// may hold earlier writes. Three zeros or fewer do not count, since a length field can start with them.
     private static func hasEmptySector(_ gap: Range<Int>, of bytes: UnsafeRawBufferPointer) -> Bool {
-        stride(from: (gap.lowerBound / sectorByteCount + 1) * sectorByteCount, through: gap.upperBound, by: sectorByteCount).contains { end in
+        stride(
+            from: (gap.lowerBound / sectorByteCount + 1) * sectorByteCount, through: gap.upperBound, by: sectorByteCount
+        ).contains { end in
             let sector = bytes[max(gap.lowerBound, end - sectorByteCount)..<end]
             return sector.count > 3 && sector.allSatisfy { $0 == 0 }
         }
     }
 
     /// Returns the authentic frames, each with the byte range that separates it from the previous one.
-    private func authenticFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(frame: RecordFrame, gap: Range<Int>)] {
+    private func authenticFrames(in bytes: UnsafeRawBufferPointer, _ key: HMACKey) -> [(
+        frame: RecordFrame, gap: Range<Int>
+    )] {
         var found: [(frame: RecordFrame, gap: Range<Int>)] = []
         var gapStart = Self.headerByteCount
         var offset = Self.headerByteCount
         var attemptsLeft = Self.attemptsMax
         let end = usedByteCount
-        func link(before offset: Int) -> AuditID { AuditID(bytes.part(from: offset - (offset == Self.headerByteCount ? 16 : 17))) }
-        while offset < end, attemptsLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1, last < file.last {
+        func link(before offset: Int) -> AuditID {
+            AuditID(bytes.part(from: offset - (offset == Self.headerByteCount ? 16 : 17)))
+        }
+        while offset < end, attemptsLeft > 0, case let last = found.last?.frame.head.count ?? file.first - 1,
+            last < file.last
+        {
             guard let (record, stored) = RecordFrame.parts(of: bytes.part(from: offset)) else {
                 offset += 1
                 continue
             }
             let gap = gapStart..<offset
-            let lost = gap.count < Self.frameByteCountMin ? nil : bytes.part(gapStart + 4, gap.count - RecordFrame.overheadByteCount)
+            let lost =
+                gap.count < Self.frameByteCountMin
+                ? nil : bytes.part(gapStart + 4, gap.count - RecordFrame.overheadByteCount)
             let before = lost.map { (link(before: gapStart), $0) }
             let numbers = (last + 1)...min(last + 1 + UInt64(gap.count / Self.frameByteCountMin), file.last)
             let previous = link(before: offset)
             let candidates = numbers.lazy.map { number in
-                RecordFrame(head: ChainHead(count: number, link: stored), previous: previous, record: record, predecessor: number == last + 2 ? before : nil)
+                RecordFrame(
+                    head: ChainHead(count: number, link: stored), previous: previous, record: record,
+                    predecessor: number == last + 2 ? before : nil)
             }
             guard let frame = candidates.first(where: { $0.isAuthentic(key) }) else {
                 offset += 1

@@ -25,9 +25,10 @@ struct FileSummary: Equatable {
         let frameCount: Int = content.withFrames { $0.count }
         content.withReadableFrames(key) { frames, _ in
             // The summary of a damaged file matches every query, so that searches open the file and notice the damage.
-            if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) { 
-            earliest = Int64.min
-            latest = Int64.max }
+            if frames.count != frameCount || !frames.allSatisfy({ $0.isAuthentic(key) }) {
+                earliest = Int64.min
+                latest = Int64.max
+            }
             for frame in frames {
                 let time = frame.time
                 earliest = min(earliest, time)
@@ -55,7 +56,8 @@ struct FileSummary: Equatable {
     func mayContain(_ term: AuditQuery.Term) -> Bool {
         guard term.field.isIndexed, earliest != Int64.min else { return true }
         let wanted = Self.hash(term.field.rawValue, term.text.utf8)
-        return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted } }
+        return terms.withUnsafeBytes { terms in (0..<(terms.count / 4)).contains { terms.number(at: 4 * $0) == wanted }
+        }
     }
 
     /// FNV-1a.

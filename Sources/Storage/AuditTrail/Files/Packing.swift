@@ -16,7 +16,9 @@ package enum Packing: String, Sendable {
             case .zlib:
                 var length = uLongf(capacity)
                 let source = plain.baseAddress?.assumingMemoryBound(to: UInt8.self)
-                if compress2(buffer.baseAddress, &length, source, uLong(plain.count), Z_BEST_SPEED) == Z_OK { count = Int(length) }
+                if compress2(buffer.baseAddress, &length, source, uLong(plain.count), Z_BEST_SPEED) == Z_OK {
+                    count = Int(length)
+                }
             case .zstd:
                 let length = ZSTD_compress(buffer.baseAddress, capacity, plain.baseAddress, plain.count, 1)
                 if ZSTD_isError(length) == 0 { count = length }

@@ -32,11 +32,14 @@ final class TrailDirectory: Sendable {
     /// Set to make the next record start a new file.
     let wantsNewFile = Atomic(false)
 
-    init(path: String, key: HMACKey) { 
-    self.path = path
-    self.key = key }
+    init(path: String, key: HMACKey) {
+        self.path = path
+        self.key = key
+    }
 
-    func name(_ first: UInt64, _ fileExtension: String) -> String { "\(("0000000000000000" + String(first)).suffix(16)).\(fileExtension)" }
+    func name(_ first: UInt64, _ fileExtension: String) -> String {
+        "\(("0000000000000000" + String(first)).suffix(16)).\(fileExtension)"
+    }
     func path(_ first: UInt64, _ fileExtension: String) -> String { "\(path)/\(name(first, fileExtension))" }
     private var spares: [String] { (1...Self.spareCount).map { "\(path)/spare-\($0)" } }
 
@@ -51,43 +54,57 @@ final class TrailDirectory: Sendable {
     ///
     /// - Parameter count: The record number at which the last file ends. That file may still be empty.
     func files(through count: UInt64) throws -> [TrailFile] {
-        let numbers = try names().filter { [".records", ".packed"].contains($0.dropFirst(16)) }.compactMap { UInt64($0.prefix(16)) }
+        let numbers = try names().filter { [".records", ".packed"].contains($0.dropFirst(16)) }.compactMap {
+            UInt64($0.prefix(16))
+        }
         let firsts = Set(numbers).filter { $0 > 0 && $0 - 1 <= count }.sorted()
         return zip(firsts, firsts.dropFirst().map { $0 - 1 } + [count]).map { TrailFile(first: $0, last: $1) }
     }
 
     /// The name of the file that ``content(of:)`` reads.
-    func name(of file: TrailFile) -> String { name(file.first, access(path(file.first, "records"), F_OK) == 0 ? "records" : "packed") }
+    func name(of file: TrailFile) -> String {
+        name(file.first, access(path(file.first, "records"), F_OK) == 0 ? "records" : "packed")
+    }
 
     /// Returns the readable part of a damaged file, and no bytes for a missing one.
     func content(of file: TrailFile) throws -> FileContent {
-        if let plain = try TrailFileHandle(path(file.first, "records")) { return FileContent(file: file, bytes: try plain.read(Self.fileByteCount)) }
+        if let plain = try TrailFileHandle(path(file.first, "records")) {
+            return FileContent(file: file, bytes: try plain.read(Self.fileByteCount))
+        }
         guard let (packing, _, rest) = try openPacked(file) else { return FileContent(file: file, bytes: []) }
         let stream = try rest.read(min(rest.status.st_size, 2 * Self.fileByteCount))
         return FileContent(file: file, bytes: packing.unpack(stream, byteCountMax: Self.fileByteCount))
     }
 
     /// Returns nil unless the file is packed and its summary is authentic.
-    func summary(of file: TrailFile) throws -> FileSummary? { try openPacked(file).flatMap { FileSummary(decoding: $0.summary, for: file, key) } }
+    func summary(of file: TrailFile) throws -> FileSummary? {
+        try openPacked(file).flatMap { FileSummary(decoding: $0.summary, for: file, key) }
+    }
 
     private func openPacked(_ file: TrailFile) throws -> (packing: Packing, summary: [UInt8], rest: TrailFileHandle)? {
-        guard let packed = try TrailFileHandle(path(file.first, "packed")), case let head = try packed.read(20), head.count == 20,
+        guard let packed = try TrailFileHandle(path(file.first, "packed")), case let head = try packed.read(20),
+            head.count == 20,
             let packing = Packing(rawValue: String(decoding: head.prefix(16), as: UTF8.self))
         else { return nil }
-        return (packing, try packed.read(min(head.withUnsafeBytes { Int($0.number(at: 16) as UInt32) }, Self.fileByteCount)), packed)
+        return (
+            packing,
+            try packed.read(min(head.withUnsafeBytes { Int($0.number(at: 16) as UInt32) }, Self.fileByteCount)), packed
+        )
     }
 
     /// The compressed file's size, or nil if the file is not packed yet.
     func packedByteCount(of file: TrailFile) -> Int? {
         var status = stat()
-        return access(path(file.first, "records"), F_OK) != 0 && stat(path(file.first, "packed"), &status) == 0 ? status.st_size : nil
+        return access(path(file.first, "records"), F_OK) != 0 && stat(path(file.first, "packed"), &status) == 0
+            ? status.st_size : nil
     }
 
     /// The total size of the unpacked and spare files.
     func unpackedByteCount() throws -> Int {
         try names().filter { !$0.hasSuffix(".packed") }.reduce(0) { total, name in
             var status = stat()
-            return total + (stat("\(path)/\(name)", &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? status.st_size : 0)
+            return total
+                + (stat("\(path)/\(name)", &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? status.st_size : 0)
         }
     }
 
@@ -126,8 +143,12 @@ final class TrailDirectory: Sendable {
     func startFile(after head: ChainHead) throws -> TrailFileHandle {
         let draft = "\(path)/next"
         let first = head.count + 1
-        if access(draft, F_OK) != 0, !spares.contains(where: { rename($0, draft) == 0 }) { try createZeroFilledFile(draft) }
-        guard let file = try TrailFileHandle(draft, forWriting: true) else { throw FileFailure(operation: .open, path: draft, errno: ENOENT) }
+        if access(draft, F_OK) != 0, !spares.contains(where: { rename($0, draft) == 0 }) {
+            try createZeroFilledFile(draft)
+        }
+        guard let file = try TrailFileHandle(draft, forWriting: true) else {
+            throw FileFailure(operation: .open, path: draft, errno: ENOENT)
+        }
         try file.write(FileContent.header(after: head))
         try file.synchronize()
         // An existing file with this number has no intact record, but may be evidence.
@@ -148,7 +169,9 @@ final class TrailDirectory: Sendable {
             throw FileFailure(operation: .write, path: path(file.first, "packed"), errno: ENOMEM)
         }
         var bytes = Array(packing.rawValue.utf8)
-        bytes.write(field: FileSummary(of: content, streamByteCount: Int64(stream.count), at: time, key).encode(for: file, key), length: .uint32)
+        bytes.write(
+            field: FileSummary(of: content, streamByteCount: Int64(stream.count), at: time, key).encode(for: file, key),
+            length: .uint32)
         bytes += stream
         try put(bytes, as: "packed", first: file.first)
     }
@@ -156,7 +179,9 @@ final class TrailDirectory: Sendable {
     /// Writes a whole file, replacing the one that starts with record `first`.
     func put(_ bytes: [UInt8], as fileExtension: String, first: UInt64) throws {
         try DurableFile.write(bytes.span.bytes, to: path(first, fileExtension))
-        for other in Self.fileExtensions where other != fileExtension { _ = removalLock.withLock { _ in unlink(path(first, other)) } }
+        for other in Self.fileExtensions where other != fileExtension {
+            _ = removalLock.withLock { _ in unlink(path(first, other)) }
+        }
     }
 
     /// Hard-links the file that starts with record `first` as `*.damaged`, then `*.2.damaged` and so on.
@@ -164,21 +189,31 @@ final class TrailDirectory: Sendable {
     /// - Returns: The new name, or nil if there is no such file.
     @discardableResult
     func keepAsEvidence(_ first: UInt64) throws -> String? {
-        guard let fileExtension = Self.fileExtensions.first(where: { access(path(first, $0), F_OK) == 0 }) else { return nil }
+        guard let fileExtension = Self.fileExtensions.first(where: { access(path(first, $0), F_OK) == 0 }) else {
+            return nil
+        }
         var suffixNumber = 1
         while link(path(first, fileExtension), path(first, Self.evidenceExtension(fileExtension, suffixNumber))) != 0 {
-            guard errno == EEXIST else { throw FileFailure(operation: .write, path: path(first, Self.evidenceExtension(fileExtension, suffixNumber)), errno: errno) }
+            guard errno == EEXIST else {
+                throw FileFailure(
+                    operation: .write, path: path(first, Self.evidenceExtension(fileExtension, suffixNumber)),
+                    errno: errno)
+            }
             suffixNumber += 1
         }
         return name(first, Self.evidenceExtension(fileExtension, suffixNumber))
     }
 
-    private static func evidenceExtension(_ fileExtension: String, _ suffixNumber: Int) -> String { suffixNumber == 1 ? "\(fileExtension).damaged" : "\(fileExtension).\(suffixNumber).damaged" }
+    private static func evidenceExtension(_ fileExtension: String, _ suffixNumber: Int) -> String {
+        suffixNumber == 1 ? "\(fileExtension).damaged" : "\(fileExtension).\(suffixNumber).damaged"
+    }
 
     func remove(_ file: TrailFile) throws {
         for fileExtension in Self.fileExtensions {
             var suffixNumber = 1
-            while unlink(path(file.first, Self.evidenceExtension(fileExtension, suffixNumber))) == 0 { suffixNumber += 1 }
+            while unlink(path(file.first, Self.evidenceExtension(fileExtension, suffixNumber))) == 0 {
+                suffixNumber += 1
+            }
         }
         try DurableFile.remove(path(file.first, "packed"))
     }

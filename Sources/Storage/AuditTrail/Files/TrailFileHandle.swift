@@ -28,7 +28,10 @@ final class TrailFileHandle {
     /// Reads the next `wanted` bytes, or fewer at the end of the file.
     func read(_ wanted: Int) throws -> [UInt8] {
         try [UInt8](unsafeUninitializedCapacity: wanted) { buffer, count in
-            while count < wanted, case let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), wanted - count), more != 0 {
+            while count < wanted,
+                case let more = Glibc.read(descriptor, buffer.baseAddress?.advanced(by: count), wanted - count),
+                more != 0
+            {
                 guard more > 0 || errno == EINTR else { throw FileFailure(operation: .read, path: path, errno: errno) }
                 count += max(more, 0)
             }

@@ -39,14 +39,19 @@ package struct AuditQuery: Codable, Sendable {
     }
 
     /// Whether a record with these fields satisfies the required values and patterns.
-    package func matches(_ fields: AuditFields) -> Bool { fields.bytes.withUnsafeBytes { matches(FieldReader(rest: $0)) } }
+    package func matches(_ fields: AuditFields) -> Bool {
+        fields.bytes.withUnsafeBytes { matches(FieldReader(rest: $0)) }
+    }
 
     func mayMatch(_ summary: FileSummary) -> Bool {
-        summary.latest >= since && summary.earliest <= until && clauses.allSatisfy { $0.contains(where: summary.mayContain) }
+        summary.latest >= since && summary.earliest <= until
+            && clauses.allSatisfy { $0.contains(where: summary.mayContain) }
     }
 
     func matches(_ frame: RecordFrame) -> Bool {
-        guard frame.time >= since, frame.time <= until, request ?? frame.request == frame.request, link ?? frame.head.link == frame.head.link else {
+        guard frame.time >= since, frame.time <= until, request ?? frame.request == frame.request,
+            link ?? frame.head.link == frame.head.link
+        else {
             return false
         }
         if let field, frame.fields[field] == nil { return false }
@@ -54,9 +59,15 @@ package struct AuditQuery: Codable, Sendable {
     }
 
     private func matches(_ fields: FieldReader) -> Bool {
-        guard clauses.allSatisfy({ $0.contains { term in fields.contains { $0.field == term.field && $0.text.equals(term.text) } } }) else {
+        guard
+            clauses.allSatisfy({
+                $0.contains { term in fields.contains { $0.field == term.field && $0.text.equals(term.text) } }
+            })
+        else {
             return false
         }
-        return patterns?.allSatisfy { $0.contains { term in fields.contains { $0.field == term.field && term.pattern.matches($0.text) } } } ?? true
+        return patterns?.allSatisfy {
+            $0.contains { term in fields.contains { $0.field == term.field && term.pattern.matches($0.text) } }
+        } ?? true
     }
 }

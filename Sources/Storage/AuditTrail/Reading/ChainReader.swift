@@ -18,7 +18,9 @@ package struct ChainReader: Sendable {
     var acceptedLosses: Set<UInt64> = []
 
     /// Lists the files, oldest first.
-    func files() throws -> [TrailFile] { try directory.files(through: head.count).filter { $0.last >= first || $0.first >= first } }
+    func files() throws -> [TrailFile] {
+        try directory.files(through: head.count).filter { $0.last >= first || $0.first >= first }
+    }
 
     /// The number of the oldest available record.
     package func oldest() throws -> UInt64 { max(first, try files().first?.first ?? head.count + 1) }
@@ -28,7 +30,8 @@ package struct ChainReader: Sendable {
         guard last < head.count else { return self }
         let head = ChainHead(count: last, link: ChainHead.empty.link)
         return ChainReader(
-            directory: directory, first: first, head: head, isCopy: isCopy, trustsSummaries: trustsSummaries, acceptedLosses: acceptedLosses)
+            directory: directory, first: first, head: head, isCopy: isCopy, trustsSummaries: trustsSummaries,
+            acceptedLosses: acceptedLosses)
     }
 
     /// Returns the chain head at `record`, as authenticated by that record or the next. Nil if both are damaged or
@@ -38,7 +41,9 @@ package struct ChainReader: Sendable {
         if record >= head.count { return record == head.count ? head : nil }
         for file in try files() where file.first <= record + 1 && file.last >= record {
             let found: ChainHead? = try directory.content(of: file).withReadableFrames(directory.key) { frames, _ in
-                if let frame = frames.first(where: { $0.head.count == record }), frame.isAuthentic(directory.key) { return frame.head }
+                if let frame = frames.first(where: { $0.head.count == record }), frame.isAuthentic(directory.key) {
+                    return frame.head
+                }
                 return frames.first { $0.head.count == record + 1 && $0.hasValidLink(directory.key) }?.start
             }
             if let found { return found }
@@ -49,6 +54,8 @@ package struct ChainReader: Sendable {
 
 extension Trail {
     package var reader: ChainReader {
-        ChainReader(directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown, acceptedLosses: damage.acceptedLosses)
+        ChainReader(
+            directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown,
+            acceptedLosses: damage.acceptedLosses)
     }
 }

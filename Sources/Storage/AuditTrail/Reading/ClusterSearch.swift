@@ -30,7 +30,9 @@ package struct ClusterSearch {
     package private(set) var damagedNodes: Set<UInt64> = []
 
     /// - Parameter positions: The positions of an earlier search, to resume it.
-    package init(_ query: AuditQuery, in trails: any ClusterTrails, from positions: [UInt64: UInt64] = [:], pageSize: Int) throws {
+    package init(
+        _ query: AuditQuery, in trails: any ClusterTrails, from positions: [UInt64: UInt64] = [:], pageSize: Int
+    ) throws {
         self.trails = trails
         self.query = query
         self.pageSize = pageSize
@@ -38,18 +40,24 @@ package struct ClusterSearch {
     }
 
     /// For each node, the first record that has not been returned or skipped.
-    package var positions: [UInt64: UInt64] { Dictionary(sources.map { ($0.node, $0.entries.first?.head.count ?? $0.next) }) { $1 } }
+    package var positions: [UInt64: UInt64] {
+        Dictionary(sources.map { ($0.node, $0.entries.first?.head.count ?? $0.next) }) { $1 }
+    }
 
     package var isAtEnd: Bool { sources.allSatisfy { $0.isExhausted && $0.entries.isEmpty } }
 
     /// Excludes records written from now on. Use only with oldest-first searches.
     package mutating func endAtPresent() async {
-        for source in sources { ends[source.node] = try? await trails.search(query, on: source.node, from: .max, limit: 1).next }
+        for source in sources {
+            ends[source.node] = try? await trails.search(query, on: source.node, from: .max, limit: 1).next
+        }
     }
 
     /// - Returns: The next entry, or nil at the end or after the deadline.
     package mutating func next(before deadline: ContinuousClock.Instant? = nil) async -> AuditEntry? {
-        while case let drained = sources.indices.filter({ sources[$0].entries.isEmpty && !sources[$0].isExhausted }), !drained.isEmpty {
+        while case let drained = sources.indices.filter({ sources[$0].entries.isEmpty && !sources[$0].isExhausted }),
+            !drained.isEmpty
+        {
             if let deadline, .now > deadline { return nil }
             await refill(drained)
         }
@@ -72,7 +80,8 @@ package struct ClusterSearch {
                 }
                 let end = ends[node] ?? .max
                 let entries = try page.entries(of: node).prefix { $0.head.count < end }
-                sources[index] = Source(node: node, next: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
+                sources[index] = Source(
+                    node: node, next: page.next, entries: entries, isExhausted: page.isLast || page.next >= end)
             } catch {
                 failures[node] = "\(error)"
                 sources[index].isExhausted = true

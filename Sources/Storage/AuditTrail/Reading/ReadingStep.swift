@@ -27,8 +27,9 @@ package struct TrailGap: Equatable, Codable, Sendable {
     /// Whether a later search may return more, because the records exist but are unreachable.
     package let isFailure: Bool
 
-    package init(node: UInt64, text: String, isFailure: Bool) { 
-    self.node = node
-    self.text = text
-    self.isFailure = isFailure }
+    package init(node: UInt64, text: String, isFailure: Bool) {
+        self.node = node
+        self.text = text
+        self.isFailure = isFailure
+    }
 }

@@ -9,7 +9,9 @@ package struct TextPattern: Codable, Sendable {
         self.ignoresCase = ignoresCase
     }
 
-    package static func hasWildcard(_ text: String) -> Bool { text.utf8.contains { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") } }
+    package static func hasWildcard(_ text: String) -> Bool {
+        text.utf8.contains { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") }
+    }
 
     package func matches(_ text: String) -> Bool { Array(text.utf8).withUnsafeBytes(matches) }
 
@@ -37,5 +39,7 @@ package struct TextPattern: Codable, Sendable {
         return bytes[next...].allSatisfy { $0 == UInt8(ascii: "*") }
     }
 
-    private static func lowercased(_ byte: UInt8) -> UInt8 { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte }
+    private static func lowercased(_ byte: UInt8) -> UInt8 {
+        (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
+    }
 }

@@ -26,9 +26,10 @@ package struct AuditPage: ReadingStep {
     package static var empty: Self { Self(bytes: Data(), next: 0, isLast: true, hasDamage: false) }
     package var isAtEnd: Bool { isLast }
     package var end: UInt64? { isLast ? next : nil }
-    package mutating func resume(at record: UInt64) { 
-    next = record
-    isLast = false }
+    package mutating func resume(at record: UInt64) {
+        next = record
+        isLast = false
+    }
     package mutating func clampCursor(at record: UInt64) { next = max(next, record) }
 
     /// - Parameter trail: The trail that was searched.
@@ -38,7 +39,8 @@ package struct AuditPage: ReadingStep {
         return try ByteReader.decode(bytes.span.bytes) { reader throws(DecodingFailure) in
             var entries: [AuditEntry] = []
             while !reader.isAtEnd {
-                entries.append(AuditEntry(node: node, head: try ChainHead(from: &reader), record: try AuditRecord(from: &reader)))
+                entries.append(
+                    AuditEntry(node: node, head: try ChainHead(from: &reader), record: try AuditRecord(from: &reader)))
             }
             return entries
         }
@@ -50,7 +52,9 @@ extension Trail {
         try reader.search(query, from: start, limit: limit)
     }
 
-    package func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] { try reader.find(requests, after: count) }
+    package func find(_ requests: Set<AuditID>, after count: UInt64) throws -> [AuditID: Bool] {
+        try reader.find(requests, after: count)
+    }
 }
 
 /// Where a scan step ended, and what it skipped.
@@ -75,7 +79,9 @@ extension ChainReader {
             count += 1
             return count < limit && bytes.count < Self.pageByteCount
         }
-        return AuditPage(bytes: Data(bytes), next: end.next, isLast: end.isLast, hasDamage: end.hasDamage, hasAcceptedLoss: end.hasAcceptedLoss)
+        return AuditPage(
+            bytes: Data(bytes), next: end.next, isLast: end.isLast, hasDamage: end.hasDamage,
+            hasAcceptedLoss: end.hasAcceptedLoss)
     }
 
     /// Finds which of `requests` have a record after record `count`. Each value says whether the recorded outcome is
@@ -138,12 +144,15 @@ extension ChainReader {
                 let next: UInt64? = content.withReadableFrames(directory.key) { frames, _ in
                     for frame in isBackward ? frames.reversed() : frames {
                         let number = frame.head.count
-                        guard number >= first, isAtOrPast(number, of: expected), frame.isAuthentic(directory.key) else { continue }
+                        guard number >= first, isAtOrPast(number, of: expected), frame.isAuthentic(directory.key) else {
+                            continue
+                        }
                         if number != expected, endsBeforeDamage() { return expected }
                         expected = successor(number)
                         if query.matches(frame), !visit(frame) { return expected }
                     }
-                    return isRetained && isAtOrPast(end, of: expected) && file.first <= file.last && endsBeforeDamage() ? expected : nil
+                    return isRetained && isAtOrPast(end, of: expected) && file.first <= file.last && endsBeforeDamage()
+                        ? expected : nil
                 }
                 if let next { return ending(at: next) }
             }

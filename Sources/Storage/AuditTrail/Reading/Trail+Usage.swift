@@ -26,7 +26,9 @@ package struct AuditTally: ReadingStep {
         package let count: Int
         package let lastTime: Int64
 
-        fileprivate static func + (a: Sum, b: Sum) -> Sum { Sum(count: a.count + b.count, lastTime: max(a.lastTime, b.lastTime)) }
+        fileprivate static func + (a: Sum, b: Sum) -> Sum {
+            Sum(count: a.count + b.count, lastTime: max(a.lastTime, b.lastTime))
+        }
     }
 
     package fileprivate(set) var readings: [Reading: Sum] = [:]
@@ -56,7 +58,9 @@ package struct AuditTally: ReadingStep {
         var secret: UnsafeRawBufferPointer?
         for (field, text) in frame.fields {
             if field == .resource { secret = text }
-            guard field == .versionRead, let secret, let reader = frame.fields[.role] ?? frame.fields[.caller] else { continue }
+            guard field == .versionRead, let secret, let reader = frame.fields[.role] ?? frame.fields[.caller] else {
+                continue
+            }
             let reading = Reading(secret: secret.text, version: text.text, reader: reader.text)
             readings.merge(CollectionOfOne((reading, Sum(count: 1, lastTime: frame.time))), uniquingKeysWith: +)
         }
@@ -79,7 +83,10 @@ extension ChainReader {
         let end = try scan(query, from: start) { frame in
             switch subject {
             case .readings: tally.addReadings(of: frame)
-            case .calls: tally.calls[.init(account: frame.fields[.account]?.text ?? "", daysSince1970: frame.time / 86_400_000), default: 0] += 1
+            case .calls:
+                tally.calls[
+                    .init(account: frame.fields[.account]?.text ?? "", daysSince1970: frame.time / 86_400_000),
+                    default: 0] += 1
             }
             return tally.readings.count + tally.calls.count < Self.rowsPerStepMax
         }

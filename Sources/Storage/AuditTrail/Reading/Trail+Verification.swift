@@ -12,9 +12,10 @@ package struct Verification: Codable, Sendable {
         /// The last record of that file, if verification could not reach it.
         package fileprivate(set) var uncheckedThrough: UInt64?
 
-        package init(_ record: UInt64, _ problem: String) { 
-        self.record = record
-        self.problem = problem }
+        package init(_ record: UInt64, _ problem: String) {
+            self.record = record
+            self.problem = problem
+        }
     }
 
     /// The system event by which an operator accepts that records are permanently lost, and the detail names that carry
@@ -52,7 +53,9 @@ package struct Verification: Codable, Sendable {
         if accepted?.contains(record) != true { accepted = (accepted ?? []) + [record] }
     }
 
-    private mutating func addFinding(_ record: UInt64, _ problem: String, in file: String? = nil, uncheckedThrough last: UInt64 = 0) {
+    private mutating func addFinding(
+        _ record: UInt64, _ problem: String, in file: String? = nil, uncheckedThrough last: UInt64 = 0
+    ) {
         guard findings.count < Self.findingsMax, !findings.contains(where: { $0.record == record }) else { return }
         var finding = Finding(record, problem)
         finding.file = file
@@ -68,19 +71,27 @@ package struct Verification: Codable, Sendable {
         let end = chain.head
         let files = try chain.files()
         let oldest = files.first?.first ?? end.count + 1
-        if oldest - 1 > checkedThrough { 
-        first = oldest
-        checkedThrough = oldest - 1
-        head = nil }
+        if oldest - 1 > checkedThrough {
+            first = oldest
+            checkedThrough = oldest - 1
+            head = nil
+        }
         for file in files where file.last > checkedThrough {
             try check(file, in: directory)
             if .now > deadline, file.last < end.count { return }
         }
         let expected = acceptedInCopy == nil ? deletedThrough + 1 : chain.first
-        if first > expected { addFinding(expected, "the records from here through \(first - 1) are gone, and their deletion was not recorded") }
+        if first > expected {
+            addFinding(
+                expected, "the records from here through \(first - 1) are gone, and their deletion was not recorded")
+        }
         first = max(first, chain.first)
-        if acceptedInCopy == nil, anchor.count > end.count { addFinding(end.count + 1, "the records from here through \(anchor.count) are gone") }
-        if let head, head != end { addFinding(end.count, "this record or an earlier one was rewritten, with the cluster's keys") }
+        if acceptedInCopy == nil, anchor.count > end.count {
+            addFinding(end.count + 1, "the records from here through \(anchor.count) are gone")
+        }
+        if let head, head != end {
+            addFinding(end.count, "this record or an earlier one was rewritten, with the cluster's keys")
+        }
         for record in acceptedInCopy ?? [] where record >= chain.first { accept(record) }
         findings.removeAll { [accepted] in accepted?.contains($0.record) == true }
         isDone = true
@@ -92,9 +103,12 @@ package struct Verification: Codable, Sendable {
         let before = head.take()
         checkedThrough = file.last
         let name = directory.name(of: file)
-        guard let start = content.start else { return addFinding(file.first, "its file cannot be read", in: name, uncheckedThrough: file.last) }
+        guard let start = content.start else {
+            return addFinding(file.first, "its file cannot be read", in: name, uncheckedThrough: file.last)
+        }
         guard start == before ?? start else {
-            return addFinding(file.first, "its file does not follow from the one before", in: name, uncheckedThrough: file.last)
+            return addFinding(
+                file.first, "its file does not follow from the one before", in: name, uncheckedThrough: file.last)
         }
         let reached = content.verifyLinks(from: start, directory.key) { frame in
             if frame.head.count == anchor.count, frame.head != anchor {
@@ -102,7 +116,9 @@ package struct Verification: Codable, Sendable {
             }
             guard let action = frame.fields[.action] else { return }
             func number(_ name: String) -> UInt64? {
-                frame.fields[.detail].flatMap { $0.text.hasPrefix(name) ? UInt64($0.text.dropFirst(name.count + 1)) : nil }
+                frame.fields[.detail].flatMap {
+                    $0.text.hasPrefix(name) ? UInt64($0.text.dropFirst(name.count + 1)) : nil
+                }
             }
             if action.equals(Retention.action) { deletedThrough = max(deletedThrough, number(Retention.detail) ?? 0) }
             guard action.equals(Self.acceptance.action) else { return }
@@ -113,11 +129,17 @@ package struct Verification: Codable, Sendable {
             // A file's range extends to the next existing file, so the records may belong to a file that is missing.
             let next = TrailFile(first: reached.count + 1, last: file.last)
             let lastWhole = content.withFrames { $0.last?.head.count ?? 0 }
-            let hasMore = max(lastWhole, content.withReadableFrames(directory.key) { frames, _ in frames.last?.head.count ?? 0 }) > reached.count
+            let hasMore =
+                max(lastWhole, content.withReadableFrames(directory.key) { frames, _ in frames.last?.head.count ?? 0 })
+                > reached.count
             if !hasMore, try directory.summary(of: file)?.describes(content, directory.key) == true {
-                return addFinding(next.first, "its file is missing", in: directory.name(of: next), uncheckedThrough: file.last)
+                return addFinding(
+                    next.first, "its file is missing", in: directory.name(of: next), uncheckedThrough: file.last)
             }
-            let problem = hasMore ? "it was changed, moved or removed" : "its file is truncated or corrupt from here on, or the next one is missing"
+            let problem =
+                hasMore
+                ? "it was changed, moved or removed"
+                : "its file is truncated or corrupt from here on, or the next one is missing"
             return addFinding(next.first, problem, in: name, uncheckedThrough: file.last)
         }
         head = reached

@@ -22,16 +22,24 @@ package final class KnownDamage: Sendable {
 
     package func recordAccepted(lossesAt records: [UInt64]) { state.withLock { $0.acceptedLosses.formUnion(records) } }
 
-    package func beginCheck() { state.withLock { 
-    $0.isCheckWanted = false
-    $0.isReportedSinceCheckBegan = false } }
+    package func beginCheck() {
+        state.withLock {
+            $0.isCheckWanted = false
+            $0.isReportedSinceCheckBegan = false
+        }
+    }
 
     /// Damage reported during the check stays known, since it may be in a file that the check had already passed.
-    package func endCheck(foundDamage: Bool) { state.withLock { $0.isKnown = foundDamage || $0.isReportedSinceCheckBegan } }
+    package func endCheck(foundDamage: Bool) {
+        state.withLock { $0.isKnown = foundDamage || $0.isReportedSinceCheckBegan }
+    }
 
-    func report() { state.withLock { 
-    $0.isKnown = true
-    $0.isReportedSinceCheckBegan = true } }
+    func report() {
+        state.withLock {
+            $0.isKnown = true
+            $0.isReportedSinceCheckBegan = true
+        }
+    }
     func requestCheck() { state.withLock { $0.isCheckWanted = true } }
 }
 

@@ -37,7 +37,9 @@ package final class Receipts: Sendable {
     /// other is in flight or waiting. A non-nil result must be followed by ``endAnchor(at:)``.
     package func takeBatch() -> (requests: [AuditID], anchored: ChainHead)? {
         state.withLock { state in
-            guard state.requests.count >= Self.batchCount, !state.isAnchorInFlight, !state.hasWaiter, let anchored = state.anchored else { return nil }
+            guard state.requests.count >= Self.batchCount, !state.isAnchorInFlight, !state.hasWaiter,
+                let anchored = state.anchored
+            else { return nil }
             state.isAnchorInFlight = true
             return (exchange(&state.requests, with: []), anchored)
         }
@@ -58,7 +60,10 @@ package final class Receipts: Sendable {
     }
 
     /// - Parameter anchored: The anchor now in the replicated state, or nil if that is uncertain.
-    package func endAnchor(at anchored: ChainHead?) { state.withLock { 
-    $0.anchored = anchored
-    $0.isAnchorInFlight = false } }
+    package func endAnchor(at anchored: ChainHead?) {
+        state.withLock {
+            $0.anchored = anchored
+            $0.isAnchorInFlight = false
+        }
+    }
 }

@@ -14,9 +14,10 @@ package final class RecordBatcher {
     private var records = QueuedRecords()
     private var written: EventLoopPromise<Bool>?
 
-    package init(for trail: Trail, on eventLoop: any EventLoop) { 
-    self.trail = trail
-    self.eventLoop = eventLoop }
+    package init(for trail: Trail, on eventLoop: any EventLoop) {
+        self.trail = trail
+        self.eventLoop = eventLoop
+    }
 
     /// - Returns: A future for whether the record reached the disk. The future never fails.
     package func append(_ record: AuditRecord) -> EventLoopFuture<Bool> {

@@ -55,11 +55,15 @@ package final class RecordingState: Sendable {
     package func switchOn() { offUntil.store(Self.on, ordering: .sequentiallyConsistent) }
 
     /// - Parameter requestTime: A time taken before the quorum was queried.
-    package func switchOff(confirmedAfter requestTime: BootTime) { offUntil.store(requestTime.seconds + Self.leaseSeconds, ordering: .sequentiallyConsistent) }
+    package func switchOff(confirmedAfter requestTime: BootTime) {
+        offUntil.store(requestTime.seconds + Self.leaseSeconds, ordering: .sequentiallyConsistent)
+    }
 
     /// Switches off without a lease, for a cluster whose feature level has no audit switch yet.
     package func stayOff() { offUntil.store(Self.offIndefinitely, ordering: .sequentiallyConsistent) }
 
     /// Ends ``stayOff()`` once the cluster has an audit switch.
-    package func beginLease() { if offUntil.load(ordering: .sequentiallyConsistent) == Self.offIndefinitely { switchOff(confirmedAfter: .now) } }
+    package func beginLease() {
+        if offUntil.load(ordering: .sequentiallyConsistent) == Self.offIndefinitely { switchOff(confirmedAfter: .now) }
+    }
 }

@@ -25,7 +25,10 @@ extension Keyring {
     /// - Parameter isFirst: Whether `key` is in the new node's `seal-key-file`.
     package func write(to path: String, restoredWith key: SealKey, isFirst: Bool) throws(KeyringError) {
         guard file.sealKind == SealSlots.kind else { return try write(to: path) }
-        let used = isFirst ? Seal(.first, recipient: key.recipient) : seals.first { $0.recipient == key.recipient && !$0.label.isShared }
+        let used =
+            isFirst
+            ? Seal(.first, recipient: key.recipient)
+            : seals.first { $0.recipient == key.recipient && !$0.label.isShared }
         try changeSeals(at: path) { seals in (used.map { [$0] } ?? []) + seals.filter(\.label.isShared) }
     }
 }

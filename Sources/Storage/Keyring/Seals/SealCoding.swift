@@ -28,24 +28,33 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    package mutating func seal() throws(DecodingFailure) -> Seal { Seal(try sealLabel(), recipient: SealRecipient(bytes: try field())) }
+    package mutating func seal() throws(DecodingFailure) -> Seal {
+        Seal(try sealLabel(), recipient: SealRecipient(bytes: try field()))
+    }
 
-    mutating func sealLabel() throws(DecodingFailure) -> SealLabel { SealLabel(name: try text(), source: try sealSource()) }
+    mutating func sealLabel() throws(DecodingFailure) -> SealLabel {
+        SealLabel(name: try text(), source: try sealSource())
+    }
 
     private mutating func sealSource() throws(DecodingFailure) -> SealLabel.Source {
         switch try text() {
         case "file": return .file(path: try path())
         case "credential": return .credential(name: try text())
         case "shares":
-            return .shares(ShareSet(threshold: try number(), hashes: try list { reader throws(DecodingFailure) in try reader.field() }))
+            return .shares(
+                ShareSet(
+                    threshold: try number(), hashes: try list { reader throws(DecodingFailure) in try reader.field() }))
         case "kms":
             let key = ExternalKey(
-                endpoint: try text(), region: try text(), keyID: try text(), credentialsFile: try path(), authoritiesFile: try path())
+                endpoint: try text(), region: try text(), keyID: try text(), credentialsFile: try path(),
+                authoritiesFile: try path())
             return .kms(key, ciphertext: try field())
         case "tpm": return .tpm(key: try text(), peer: try text())
         default: throw .unknownValue
         }
     }
 
-    private mutating func path() throws(DecodingFailure) -> String? { try optional { reader throws(DecodingFailure) in try reader.text() } }
+    private mutating func path() throws(DecodingFailure) -> String? {
+        try optional { reader throws(DecodingFailure) in try reader.text() }
+    }
 }

@@ -18,10 +18,14 @@ package struct SealKey: Sendable {
     /// - Throws: ``KeyringError/file(_:)`` if the file is missing, accessible to other users or not 32 bytes long.
     package init(keyFile path: String) throws(KeyringError) {
         guard PrivateFile.exists(path) || errno != ENOENT else {
-            throw .file("cannot open '\(path)': \(String(cString: strerror(ENOENT))); name the file of the seal key with --seal-key-file")
+            throw .file(
+                "cannot open '\(path)': \(String(cString: strerror(ENOENT))); name the file of the seal key with --seal-key-file"
+            )
         }
         let bytes = try PrivateFile.read(path)
-        guard bytes.count == Self.keyByteCount else { throw .file("'\(path)' is not a seal key: it must hold exactly 32 bytes") }
+        guard bytes.count == Self.keyByteCount else {
+            throw .file("'\(path)' is not a seal key: it must hold exactly 32 bytes")
+        }
         self.init(key: bytes)
     }
 
@@ -57,7 +61,9 @@ package struct SealKey: Sendable {
     ///   context.
     package func unwrap(_ wrapped: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
         do throws(KeyringError) {
-            return try MessageWrap.open(wrapped.span.bytes, cluster: "", purpose: .rootKey, find: { $0 == key.reference ? key : nil }) {
+            return try MessageWrap.open(
+                wrapped.span.bytes, cluster: "", purpose: .rootKey, find: { $0 == key.reference ? key : nil }
+            ) {
                 $0.append(context.span.bytes)
             }
         } catch {

@@ -23,7 +23,8 @@ package struct SealRecipient: Hashable, Codable, Sendable {
     fileprivate func messageKey(_ shared: SecretBytes, from sender: [UInt8]) -> SealKey {
         let salt = sender + bytes
         let info = Array("conclave/v1/seal-recipient".utf8)
-        return SealKey(key: HKDF.derive(from: shared, salt: salt.span.bytes, info: info.span.bytes, count: SealKey.keyByteCount))
+        return SealKey(
+            key: HKDF.derive(from: shared, salt: salt.span.bytes, info: info.span.bytes, count: SealKey.keyByteCount))
     }
 }
 
@@ -35,6 +36,7 @@ extension SealKey {
     package func decrypt(_ message: [UInt8], context: [UInt8]) throws(KeyringError) -> SecretBytes {
         let sender = Array(message.prefix(X25519.keyByteCount))
         guard let shared = X25519.sharedSecret(privateKey, sender) else { throw .wrongSeal }
-        return try recipient.messageKey(shared, from: sender).unwrap(Array(message.dropFirst(sender.count)), context: context)
+        return try recipient.messageKey(shared, from: sender).unwrap(
+            Array(message.dropFirst(sender.count)), context: context)
     }
 }

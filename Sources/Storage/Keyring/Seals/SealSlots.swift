@@ -19,11 +19,15 @@ struct SealSlots {
         var list: [UInt8] = []
         for seal in seals { list.write(field: seal.recipient.bytes) }
         let bound = encodedSlots
-        recipients = MessageWrap.seal(list.span.bytes, under: Self.key(root), cluster: "", purpose: .sealList) { $0.append(bound.span.bytes) }
+        recipients = MessageWrap.seal(list.span.bytes, under: Self.key(root), cluster: "", purpose: .sealList) {
+            $0.append(bound.span.bytes)
+        }
     }
 
     init(_ reader: inout ByteReader) throws(DecodingFailure) {
-        slots = try reader.list(max: 100_000) { reader throws(DecodingFailure) in (label: try reader.sealLabel(), root: try reader.field()) }
+        slots = try reader.list(max: 100_000) { reader throws(DecodingFailure) in
+            (label: try reader.sealLabel(), root: try reader.field())
+        }
         recipients = try reader.rest()
     }
 
@@ -41,7 +45,9 @@ struct SealSlots {
     func seals(root: SecretBytes) throws(KeyringError) -> [Seal] {
         let key = Self.key(root)
         let bound = encodedSlots
-        let list = try MessageWrap.open(recipients.span.bytes, cluster: "", purpose: .sealList, find: { $0 == key.reference ? key : nil }) {
+        let list = try MessageWrap.open(
+            recipients.span.bytes, cluster: "", purpose: .sealList, find: { $0 == key.reference ? key : nil }
+        ) {
             $0.append(bound.span.bytes)
         }
         let seals = try? ByteReader.decode(list.bytes) { reader throws(DecodingFailure) in
@@ -62,7 +68,9 @@ struct SealSlots {
         return bytes
     }
 
-    private static func key(_ root: SecretBytes) -> WrappingKey { WrappingKey(reference: "root", key: root, cluster: "") }
+    private static func key(_ root: SecretBytes) -> WrappingKey {
+        WrappingKey(reference: "root", key: root, cluster: "")
+    }
 }
 
 extension KeyringFile {

@@ -7,7 +7,9 @@ package struct SealedKeyring: Sendable {
     private let slots: SealSlots?
 
     /// - Throws: ``KeyringError/file(_:)`` for a missing, foreign or damaged file.
-    package init(path: String) throws(KeyringError) { try self.init(try PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }, from: path) }
+    package init(path: String) throws(KeyringError) {
+        try self.init(try PrivateFile.read(path).withUnsafeBytes { [UInt8]($0) }, from: path)
+    }
 
     /// Parses the bytes of a keyring file. `path` is used in error messages.
     package init(_ bytes: [UInt8], from path: String) throws(KeyringError) {
@@ -16,7 +18,9 @@ package struct SealedKeyring: Sendable {
         var slots: SealSlots?
         if file.sealKind == SealSlots.kind {
             let encoded = file.sealedRootKey
-            slots = try? ByteReader.decode(encoded.span.bytes) { reader throws(DecodingFailure) in try SealSlots(&reader) }
+            slots = try? ByteReader.decode(encoded.span.bytes) { reader throws(DecodingFailure) in
+                try SealSlots(&reader)
+            }
         }
         guard slots != nil || file.sealKind == SealLabel.first.kind else { throw unknown }
         self.file = file

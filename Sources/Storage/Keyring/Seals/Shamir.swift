@@ -15,7 +15,9 @@ enum Shamir {
     static func combine(_ points: [(x: UInt8, y: SecretBytes)]) -> SecretBytes {
         let xValues = points.map(\.x)
         let weights = xValues.map { own in
-            xValues.filter { $0 != own }.reduce(UInt8(1)) { weight, other in multiply(weight, multiply(other, inverse(other ^ own))) }
+            xValues.filter { $0 != own }.reduce(UInt8(1)) { weight, other in
+                multiply(weight, multiply(other, inverse(other ^ own)))
+            }
         }
         return sum(points.map(\.y), weights: weights)
     }

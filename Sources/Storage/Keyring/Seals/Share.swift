@@ -2,7 +2,8 @@ package import Crypto
 
 /// One person's Shamir share of a ``SealKey``.
 ///
-///     "conclave-share-v1" | number (1), value (32) and the beginning of their SHA-256 (2), in Crockford's Base32, in groups of four
+///     "conclave-share-v1" | number (1), value (32) and the beginning of their SHA-256 (2), in Crockford's Base32, in
+///     groups of four
 ///
 /// The format is designed for paper: case, spaces and hyphens are ignored, and O, I and L are read as the digits they
 /// resemble.
@@ -51,7 +52,9 @@ package struct Share: Sendable {
         return SecretBytes(count: Self.prefix.count + digits.count / 4 * 5) { text in
             text.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "-"))
             text.copyBytes(from: Self.prefix)
-            digits.withUnsafeBytes { for (index, digit) in $0.enumerated() { text[start + index + index / 4] = Self.alphabet[Int(digit)] } }
+            digits.withUnsafeBytes {
+                for (index, digit) in $0.enumerated() { text[start + index + index / 4] = Self.alphabet[Int(digit)] }
+            }
         }
     }
 
@@ -88,7 +91,8 @@ package enum ShareError: Error, Equatable, CustomStringConvertible {
         case .length(let count):
             "a share has \(Share.characterCount) letters and digits after 'conclave-share-v1', and this has \(count); enter it on one line"
         case .mistyped: "the share has a wrong character; compare it with the original"
-        case .wrongShareSet: "the share is typed correctly, but belongs to another cluster or to a seal that does not protect these keys"
+        case .wrongShareSet:
+            "the share is typed correctly, but belongs to another cluster or to a seal that does not protect these keys"
         case .repeated(let number): "share \(number) was entered already; enter another one"
         }
     }

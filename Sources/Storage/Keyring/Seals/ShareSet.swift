@@ -38,7 +38,8 @@ package struct ShareCollector: Sendable {
 
     package mutating func add(_ share: Share) throws(ShareError) {
         let hash = share.hash
-        guard let label = labels.first(where: { $0.shareSet?.hashes.contains(hash) == true }), let set = label.shareSet else { throw .wrongShareSet }
+        guard let label = labels.first(where: { $0.shareSet?.hashes.contains(hash) == true }), let set = label.shareSet
+        else { throw .wrongShareSet }
         var entered = shares[set] ?? []
         guard !entered.contains(where: { $0.number == share.number }) else { throw .repeated(number: share.number) }
         entered.append(share)

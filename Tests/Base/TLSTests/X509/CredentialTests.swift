@@ -9,7 +9,9 @@ struct CredentialTests {
     private let authority = TestCertificates.authority.certificatePEM
 
     private func credentialError(_ certificate: String, _ key: SecretBytes) -> CredentialError? {
-        do throws(CredentialError) { try Credential(certificatePEM: certificate, privateKeyPEM: key).checkHandshake() } catch { return error }
+        do throws(CredentialError) {
+            try Credential(certificatePEM: certificate, privateKeyPEM: key).checkHandshake()
+        } catch { return error }
         return nil
     }
 
@@ -28,7 +30,9 @@ struct CredentialTests {
     }
 
     @Test("a mismatched key is reported against both files")
-    func mismatch() { #expect(credentialError(server.certificatePEM, TestCertificates.node1.privateKeyPEM)?.part == .both) }
+    func mismatch() {
+        #expect(credentialError(server.certificatePEM, TestCertificates.node1.privateKeyPEM)?.part == .both)
+    }
 
     @Test("an unreadable certificate or key is reported against that file", arguments: ["", "nonsense"])
     func unreadable(content: String) {

@@ -9,7 +9,9 @@ import Testing
 
 @Suite("GetSessionToken and GetFederationToken", .timeLimit(.minutes(5)))
 struct LongTermCallerTests {
-    private static func refused(_ message: String) -> TestRefusal { TestRefusal(status: 403, type: "AccessDenied", message: message) }
+    private static func refused(_ message: String) -> TestRefusal {
+        TestRefusal(status: 403, type: "AccessDenied", message: message)
+    }
 
     @Test func `a user's session acts as that user`() async throws {
         let service = try TestService()
@@ -20,7 +22,9 @@ struct LongTermCallerTests {
         #expect(try await session.arn() == "arn:aws:iam::123456789012:user/alice")
         #expect(try await session.read("s").string("SecretString") == "value")
         for action in ["GetSessionToken", "GetFederationToken"] {
-            #expect(try await session.call(action, ["Name": "bob"]).error == Self.refused("Cannot call \(action) with session credentials"))
+            #expect(
+                try await session.call(action, ["Name": "bob"]).error
+                    == Self.refused("Cannot call \(action) with session credentials"))
         }
         try await service.changeIdentities { identities in
             try identities.deleteInlinePolicy("p", on: .user("alice"))
@@ -35,9 +39,12 @@ struct LongTermCallerTests {
         try await service.create("s", "value")
         let notCarol = Document.of(
             Document.statement(), Document.statement("Deny", ["*"], if: #"{"StringEquals":{"aws:username":"carol"}}"#),
-            Document.statement("Deny", ["*"], if: #"{"ArnEquals":{"aws:PrincipalArn":"arn:aws:iam::123456789012:user/dave"}}"#))
+            Document.statement(
+                "Deny", ["*"], if: #"{"ArnEquals":{"aws:PrincipalArn":"arn:aws:iam::123456789012:user/dave"}}"#))
         let session = try await service.user("alice", policy: notCarol).session("GetSessionToken")
-        for (old, new, status) in [("alice", "bob", 200), ("bob", "carol", 400), ("carol", "dave", 400), ("dave", "alice", 200)] {
+        for (old, new, status) in [
+            ("alice", "bob", 200), ("bob", "carol", 400), ("carol", "dave", 400), ("dave", "alice", 200),
+        ] {
             try await service.changeIdentities { try $0.updateUser(old, newName: new) }
             #expect(try await session.read("s").status == status, "\(new)")
         }
@@ -46,8 +53,11 @@ struct LongTermCallerTests {
     @Test func `a root session lasts at most one hour`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
-        #expect(try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "7200"]).element("Expiration") == "2026-01-02T04:04:05Z")
-        let session = try service.session(try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "900"]))
+        #expect(
+            try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "7200"]).element("Expiration")
+                == "2026-01-02T04:04:05Z")
+        let session = try service.session(
+            try await service.callSTSAsRoot("GetSessionToken", ["DurationSeconds": "900"]))
         #expect(try await session.arn() == "arn:aws:iam::123456789012:root")
         #expect(try await session.read("s").status == 200)
         let role = try await service.role("app", trust: trust())
@@ -59,7 +69,8 @@ struct LongTermCallerTests {
     @Test func `a federated user gets only what both policies allow`() async throws {
         let service = try TestService()
         try await service.create("s", "value")
-        let user = try await service.user("alice", policy: policy("sts:GetFederationToken", "sts:AssumeRole", "secretsmanager:GetSecretValue"))
+        let user = try await service.user(
+            "alice", policy: policy("sts:GetFederationToken", "sts:AssumeRole", "secretsmanager:GetSecretValue"))
         let arn = "arn:aws:sts::123456789012:federated-user/bob"
         let answer = try await user.call("GetFederationToken", ["Name": "bob"])
         #expect(answer.element("FederatedUserId") == "123456789012:bob" && answer.element("Arn") == arn)
@@ -67,7 +78,9 @@ struct LongTermCallerTests {
 
         let powerless = try await user.session("GetFederationToken", ["Name": "bob"])
         let refusal = try await powerless.read("s").refusal
-        #expect(refusal.message?.hasSuffix("because no session policy allows the secretsmanager:GetSecretValue action") == true, "\(refusal)")
+        #expect(
+            refusal.message?.hasSuffix("because no session policy allows the secretsmanager:GetSecretValue action")
+                == true, "\(refusal)")
         let session = try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")])
         #expect(try await session.arn() == arn)
         #expect(try await session.read("s").string("SecretString") == "value")
@@ -79,11 +92,17 @@ struct LongTermCallerTests {
         let unprivileged = try await service.user("carol")
         #expect(
             try await unprivileged.call("GetFederationToken", ["Name": "bob"]).error
-                == Self.refused("User: arn:aws:iam::123456789012:user/carol is not authorized to perform: sts:GetFederationToken on resource: \(arn)")
+                == Self.refused(
+                    "User: arn:aws:iam::123456789012:user/carol is not authorized to perform: sts:GetFederationToken on resource: \(arn)"
+                )
         )
         #expect(
-            try await user.call("GetFederationToken", ["Name": "bob", "Tags.member.1.Key": "k", "Tags.member.1.Value": "v"]).error
-                == Self.refused("User: arn:aws:iam::123456789012:user/alice is not authorized to perform: sts:TagSession on resource: \(arn)"))
+            try await user.call(
+                "GetFederationToken", ["Name": "bob", "Tags.member.1.Key": "k", "Tags.member.1.Value": "v"]
+            ).error
+                == Self.refused(
+                    "User: arn:aws:iam::123456789012:user/alice is not authorized to perform: sts:TagSession on resource: \(arn)"
+                ))
     }
 
     @Test func `a federated user of the root gets what the session policy allows`() async throws {
@@ -92,8 +111,12 @@ struct LongTermCallerTests {
         func read(_ parameters: [String: String]) async throws -> TestAnswer {
             try await service.session(try await service.callSTSAsRoot("GetFederationToken", parameters)).read("s")
         }
-        #expect(try await read(["Name": "bob", "Policy": policy("secretsmanager:GetSecretValue")]).string("SecretString") == "value")
-        #expect(try await read(["Name": "bob", "Policy": policy("secretsmanager:ListSecrets")]).refusal.type == "AccessDeniedException")
+        #expect(
+            try await read(["Name": "bob", "Policy": policy("secretsmanager:GetSecretValue")]).string("SecretString")
+                == "value")
+        #expect(
+            try await read(["Name": "bob", "Policy": policy("secretsmanager:ListSecrets")]).refusal.type
+                == "AccessDeniedException")
         #expect(try await read(["Name": "bob"]).refusal.type == "AccessDeniedException")
     }
 
@@ -106,13 +129,16 @@ struct LongTermCallerTests {
         for caller in [user, inRole] { #expect(try await caller.call("ListUsers", version, of: "iam").status == 200) }
 
         let sessions = [
-            try await user.session("GetSessionToken"), try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")]),
+            try await user.session("GetSessionToken"),
+            try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")]),
             try service.session(try await service.callSTSAsRoot("GetSessionToken")),
         ]
         for session in sessions {
             #expect(
                 try await session.call("ListUsers", version, of: "iam").error
-                    == TestRefusal(status: 403, type: "InvalidClientTokenId", message: "The security token included in the request is invalid"))
+                    == TestRefusal(
+                        status: 403, type: "InvalidClientTokenId",
+                        message: "The security token included in the request is invalid"))
         }
     }
 
@@ -122,21 +148,27 @@ struct LongTermCallerTests {
         let session = try await user.session("GetSessionToken")
         let foreign = AccessKeyID.make(prefix: .longTerm, account: TestService.otherAccount, random: [1, 2, 3, 4, 5])
         let imported = "brought_by_an_operator"
-        let wrapped = service.store.keyring.wrapCredential(AccessKey.randomSecret(), accessKeyID: imported, account: TestService.account)
+        let wrapped = service.store.keyring.wrapCredential(
+            AccessKey.randomSecret(), accessKeyID: imported, account: TestService.account)
         let mutation = Mutation(
-            account: try #require(AccountID(TestService.account)), at: service.now, keyTerm: service.store.keyring.currentTerm,
+            account: try #require(AccountID(TestService.account)), at: service.now,
+            keyTerm: service.store.keyring.currentTerm,
             command: .putAccessKey(PutAccessKey(id: imported, wrappedSecret: wrapped, isActive: true)))
-        _ = try await withCheckedThrowingContinuation { continuation in service.log.propose(mutation) { continuation.resume(with: $0) } }
+        _ = try await withCheckedThrowingContinuation { continuation in
+            service.log.propose(mutation) { continuation.resume(with: $0) }
+        }
         try await service.changeIdentities { _ in }
 
         for (id, account) in [
-            (user.accessKeyID, TestService.account), (session.accessKeyID, TestService.account), (imported, TestService.account),
+            (user.accessKeyID, TestService.account), (session.accessKeyID, TestService.account),
+            (imported, TestService.account),
             (foreign, TestService.otherAccount),
         ] {
             #expect(try await user.call("GetAccessKeyInfo", ["AccessKeyId": id]).element("Account") == account)
         }
         #expect(
             try await user.call("GetAccessKeyInfo", ["AccessKeyId": "nobody_has_this_one"]).error
-                == TestRefusal(type: "ValidationError", message: "The access key nobody_has_this_one belongs to no account."))
+                == TestRefusal(
+                    type: "ValidationError", message: "The access key nobody_has_this_one belongs to no account."))
     }
 }

@@ -39,7 +39,8 @@ struct SessionInheritanceTests {
         let untagged = try await service.role("untagged", trust: trust())
 
         for (transitive, isRead) in [([], false), (["team"], true)] {
-            let session = try await user.session("AssumeRole", Self.assume(first, Self.tags(["Team": "blue", "x": ""], transitive: transitive)))
+            let session = try await user.session(
+                "AssumeRole", Self.assume(first, Self.tags(["Team": "blue", "x": ""], transitive: transitive)))
             #expect(try await session.read("s").string("SecretString") == "value")
             let next = try await session.session("AssumeRole", Self.assume(second))
             #expect(try await next.read("s").status == (isRead ? 200 : 400))
@@ -48,7 +49,9 @@ struct SessionInheritanceTests {
             // Inheriting tags needs the same permission as setting them.
             let refused = try await session.call("AssumeRole", Self.assume(untagged))
             #expect(refused.status == (isRead ? 403 : 200))
-            #expect(refused.element("Message")?.contains("perform: sts:TagSession on resource: \(untagged)") == (isRead ? true : nil))
+            #expect(
+                refused.element("Message")?.contains("perform: sts:TagSession on resource: \(untagged)")
+                    == (isRead ? true : nil))
             guard isRead else { continue }
             #expect(
                 try await session.call("AssumeRole", Self.assume(second, Self.tags(["TEAM": "red"]))).error
@@ -65,20 +68,28 @@ struct SessionInheritanceTests {
         let user = try await service.user("alice", policy: policy("sts:*"))
         let role = try await service.role("app", trust: trust(TestService.account, Self.actions))
         let cases: [([String: String], String)] = [
-            (Self.tags(["a": "1", "A": "2"]), "Duplicate tag keys found. Please note that Tag keys are case insensitive."),
-            (Self.tags(["a": "1"], transitive: ["b"]), "The specified transitive tag key must be included in the requested tags."),
+            (
+                Self.tags(["a": "1", "A": "2"]),
+                "Duplicate tag keys found. Please note that Tag keys are case insensitive."
+            ),
+            (
+                Self.tags(["a": "1"], transitive: ["b"]),
+                "The specified transitive tag key must be included in the requested tags."
+            ),
             (Self.tags(["AWS:a": "1"]), "Tag keys beginning with aws: are reserved for system use."),
         ]
         for (parameters, message) in cases {
             #expect(
-                try await user.call("AssumeRole", Self.assume(role, parameters)).error == TestRefusal(type: "InvalidParameterValue", message: message))
+                try await user.call("AssumeRole", Self.assume(role, parameters)).error
+                    == TestRefusal(type: "InvalidParameterValue", message: message))
         }
     }
 
     @Test func `a source identity is inherited and cannot be changed`() async throws {
         let service = try TestService()
         let user = try await service.user("alice", policy: policy("sts:*"))
-        let first = try await service.role("first", trust: trust(TestService.account, Self.actions), policy: policy("sts:*"))
+        let first = try await service.role(
+            "first", trust: trust(TestService.account, Self.actions), policy: policy("sts:*"))
         let withoutSourceIdentity = try await service.role("silent", trust: trust())
         let everybody: [String: any Sendable] = ["Effect": "Allow", "Principal": ["AWS": "*"]]
         let strict = try await service.role(
@@ -87,19 +98,24 @@ struct SessionInheritanceTests {
                 "Version": "2012-10-17",
                 "Statement": [
                     everybody.merging(["Action": "sts:AssumeRole"]) { $1 },
-                    everybody.merging(["Action": "sts:SetSourceIdentity", "Condition": ["StringEquals": ["sts:SourceIdentity": "bob"]]]) { $1 },
+                    everybody.merging([
+                        "Action": "sts:SetSourceIdentity", "Condition": ["StringEquals": ["sts:SourceIdentity": "bob"]],
+                    ]) { $1 },
                 ],
             ]))
 
         #expect(
-            try await user.call("AssumeRole", Self.assume(withoutSourceIdentity, ["SourceIdentity": "alice"])).element("Message")?
+            try await user.call("AssumeRole", Self.assume(withoutSourceIdentity, ["SourceIdentity": "alice"])).element(
+                "Message")?
                 .contains("perform: sts:SetSourceIdentity on resource: \(withoutSourceIdentity)") == true)
         let session = try await user.session("AssumeRole", Self.assume(first, ["SourceIdentity": "alice"]))
         #expect(try await session.call("AssumeRole", Self.assume(first)).element("SourceIdentity") == "alice")
         #expect(try await session.call("AssumeRole", Self.assume(first, ["SourceIdentity": "alice"])).status == 200)
         #expect(
             try await session.call("AssumeRole", Self.assume(first, ["SourceIdentity": "carol"])).error
-                == TestRefusal(type: "ValidationError", message: "The source identity is already set for this assume role session"))
+                == TestRefusal(
+                    type: "ValidationError", message: "The source identity is already set for this assume role session")
+        )
         for (role, action) in [(withoutSourceIdentity, "sts:AssumeRole"), (strict, "sts:SetSourceIdentity")] {
             let message = try await session.call("AssumeRole", Self.assume(role)).element("Message")
             #expect(message?.contains("perform: \(action) on resource: \(role)") == true, "\(message ?? "none")")

@@ -10,16 +10,19 @@ import Testing
 
 @Suite("Sessions end with the access key that created them", .timeLimit(.minutes(5)))
 struct SessionKeyTests {
-    private static let invalidToken = TestRefusal.service("UnrecognizedClientException", "The security token included in the request is invalid.")
+    private static let invalidToken = TestRefusal.service(
+        "UnrecognizedClientException", "The security token included in the request is invalid.")
 
     /// Opens every kind of session that a user's key can create, including a chained and a cross-account one.
     private static func sessions(of user: TestCaller, in service: TestService) async throws -> [TestCaller] {
         let role = try await service.role("app", trust: trust(), policy: policy("*"))
         try await service.makeAccount(TestService.otherAccount)
-        let foreign = try await service.role("foreign", trust: trust(), policy: policy("*"), of: TestService.otherAccount)
+        let foreign = try await service.role(
+            "foreign", trust: trust(), policy: policy("*"), of: TestService.otherAccount)
         let inRole = try await user.session("AssumeRole", ["RoleArn": role, "RoleSessionName": "s1"])
         return [
-            try await user.session("GetSessionToken"), try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")]), inRole,
+            try await user.session("GetSessionToken"),
+            try await user.session("GetFederationToken", ["Name": "bob", "Policy": policy("*")]), inRole,
             try await inRole.session("AssumeRole", ["RoleArn": role, "RoleSessionName": "s2"]),
             try await user.session("AssumeRole", ["RoleArn": foreign, "RoleSessionName": "s3"]),
         ]
@@ -51,8 +54,12 @@ struct SessionKeyTests {
         #expect(try await session.arn() != nil)
         let key = try #require(try service.store.accessKey(TestService.accessKeyID))
         let off = PutAccessKey(id: key.id, wrappedSecret: key.wrappedSecret, isActive: false)
-        let mutation = Mutation(account: key.account, at: service.now, keyTerm: service.store.keyring.currentTerm, command: .putAccessKey(off))
-        _ = try await withCheckedThrowingContinuation { continuation in service.log.propose(mutation) { continuation.resume(with: $0) } }
+        let mutation = Mutation(
+            account: key.account, at: service.now, keyTerm: service.store.keyring.currentTerm,
+            command: .putAccessKey(off))
+        _ = try await withCheckedThrowingContinuation { continuation in
+            service.log.propose(mutation) { continuation.resume(with: $0) }
+        }
         #expect(try await session.call("GetCallerIdentity").error.type == "InvalidClientTokenId")
     }
 

@@ -16,7 +16,9 @@ struct WebIdentityRoleTests {
     private static let provider = "arn:aws:iam::123456789012:oidc-provider/\(issuer)"
     private static let refused = TestRefusal(
         type: "InvalidIdentityToken",
-        message: "The web identity token provided could not be validated. See the AssumeRoleWithWebIdentity documentation for requirements.")
+        message:
+            "The web identity token provided could not be validated. See the AssumeRoleWithWebIdentity documentation for requirements."
+    )
     private static func denied(_ action: String = "AssumeRoleWithWebIdentity") -> TestRefusal {
         TestRefusal(status: 403, type: "AccessDenied", message: "Not authorized to perform sts:\(action)")
     }
@@ -28,18 +30,24 @@ struct WebIdentityRoleTests {
     init() async throws {
         service = try TestService()
         try await service.changeIdentities { identities in
-            let arn = try identities.createOpenIDProvider("https://\(Self.issuer)", clientIDs: ["sts.amazonaws.com"], at: 0).arn
+            let arn = try identities.createOpenIDProvider(
+                "https://\(Self.issuer)", clientIDs: ["sts.amazonaws.com"], at: 0
+            ).arn
             #expect(arn == Self.provider)
         }
         try await AccountManager(service.services).setProviderKeys(TokenMaker.keys, of: Self.provider)
         role = try await service.role(
             "app",
             trust: Self.federated(
-                if: #"{"StringEquals":{"\#(Self.issuer):sub":"system:serviceaccount:ns:app","\#(Self.issuer):aud":"sts.amazonaws.com"}}"#),
+                if:
+                    #"{"StringEquals":{"\#(Self.issuer):sub":"system:serviceaccount:ns:app","\#(Self.issuer):aud":"sts.amazonaws.com"}}"#
+            ),
             policy: policy("secretsmanager:GetSecretValue"))
     }
 
-    private static func federated(_ actions: String = #""sts:AssumeRoleWithWebIdentity""#, if condition: String = "{}") -> String {
+    private static func federated(_ actions: String = #""sts:AssumeRoleWithWebIdentity""#, if condition: String = "{}")
+        -> String
+    {
         #"{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":[\#(actions)],"Principal":{"Federated":"\#(provider)"},"Condition":\#(condition)}}"#
     }
 
@@ -53,11 +61,13 @@ struct WebIdentityRoleTests {
     }
 
     /// Sends an unsigned AssumeRoleWithWebIdentity request.
-    private func assumeRole(_ role: String, _ token: String, _ more: [String: String] = [:]) async throws -> TestAnswer {
+    private func assumeRole(_ role: String, _ token: String, _ more: [String: String] = [:]) async throws -> TestAnswer
+    {
         let parameters = ["RoleArn": role, "RoleSessionName": "pod", "WebIdentityToken": token].merging(more) { $1 }
         return try await service.send(
             headers: [
-                ("host", TestService.host), ("content-type", "application/x-www-form-urlencoded"), ("authorization", "Bearer x"),
+                ("host", TestService.host), ("content-type", "application/x-www-form-urlencoded"),
+                ("authorization", "Bearer x"),
                 ("x-amz-security-token", "x"),
             ], body: TestService.form("AssumeRoleWithWebIdentity", parameters))
     }
@@ -65,14 +75,17 @@ struct WebIdentityRoleTests {
     @Test func `a valid token grants the role's permissions`() async throws {
         try await service.create("s", "value")
         let answer = try await assumeRole(role, token(), ["DurationSeconds": "900"])
-        #expect(answer.status == 200 && answer.element("SubjectFromWebIdentityToken") == "system:serviceaccount:ns:app", "\(answer.body)")
+        #expect(
+            answer.status == 200 && answer.element("SubjectFromWebIdentityToken") == "system:serviceaccount:ns:app",
+            "\(answer.body)")
         #expect(answer.element("Audience") == "sts.amazonaws.com")
         #expect(answer.element("Provider") == "arn:aws:iam::\(TestService.account):oidc-provider/\(Self.issuer)")
         #expect(answer.element("Arn") == "arn:aws:sts::123456789012:assumed-role/app/pod")
         #expect(answer.element("Expiration") == "2026-01-02T03:19:05Z")
         let session = try service.session(answer)
         #expect(try await session.read("s").string("SecretString") == "value")
-        let narrow = try service.session(try await assumeRole(role, token(), ["Policy": policy("secretsmanager:ListSecrets")]))
+        let narrow = try service.session(
+            try await assumeRole(role, token(), ["Policy": policy("secretsmanager:ListSecrets")]))
         #expect(try await narrow.read("s").refusal.type == "AccessDeniedException")
 
         // As in AWS, deleting the provider leaves open sessions valid, but deleting the role ends them.
@@ -90,19 +103,25 @@ struct WebIdentityRoleTests {
     @Test func `all tokens that the provider did not sign get the same error`() async throws {
         try await service.makeAccount(TestService.otherAccount)
         let other = "https://other.example.com"
-        try await service.changeIdentities { _ = try $0.createOpenIDProvider(other, clientIDs: ["sts.amazonaws.com"], at: 0) }
+        try await service.changeIdentities {
+            _ = try $0.createOpenIDProvider(other, clientIDs: ["sts.amazonaws.com"], at: 0)
+        }
         let genuine = token()
         let forged = String(genuine.dropLast(10)) + (genuine.hasSuffix("AAAAAAAAAA") ? "BBBBBBBBBB" : "AAAAAAAAAA")
         let tokens = [
             forged, token { $0.header["kid"] = #""five""# }, token { $0.claims["iss"] = "\"\(other)\"" },
-            token { 
-            $0.key = ProviderKey(rsaBitCount: 2_048)
-            $0.claims["aud"] = #""someone else""# },
-            token { $0.claims["iss"] = #""https://unknown.example.com""# }, token { $0.claims["iss"] = #""https://oidc.example.com/id/abc""# },
+            token {
+                $0.key = ProviderKey(rsaBitCount: 2_048)
+                $0.claims["aud"] = #""someone else""#
+            },
+            token { $0.claims["iss"] = #""https://unknown.example.com""# },
+            token { $0.claims["iss"] = #""https://oidc.example.com/id/abc""# },
         ]
         for token in tokens { #expect(try await assumeRole(role, token).error == Self.refused) }
         let forOthers = token { $0.claims["aud"] = #""someone else""# }
-        #expect(try await assumeRole(role, forOthers).error == TestRefusal(type: "InvalidIdentityToken", message: "Incorrect token audience"))
+        #expect(
+            try await assumeRole(role, forOthers).error
+                == TestRefusal(type: "InvalidIdentityToken", message: "Incorrect token audience"))
         for account in [TestService.otherAccount, "111111111111", "none"] {
             #expect(try await assumeRole("arn:aws:iam::\(account):role/app", genuine).error == Self.refused)
         }
@@ -116,11 +135,13 @@ struct WebIdentityRoleTests {
         #expect(try await assumeRole("arn:aws:iam::123456789012:role/none", token()).error == Self.denied())
         let forUsers = try await service.role("users", trust: trust())
         #expect(try await assumeRole(forUsers, token()).error == Self.denied())
-        let accountPrincipals = #""Principal":{"AWS":"*"},"Condition":{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::123456789012:*"}}"#
+        let accountPrincipals =
+            #""Principal":{"AWS":"*"},"Condition":{"ArnLike":{"aws:PrincipalArn":"arn:aws:iam::123456789012:*"}}"#
         let action = #""Effect":"Allow","Action":"sts:AssumeRoleWithWebIdentity""#
         let forAll = try await service.role("all", trust: #"{"Statement":{\#(action),\#(accountPrincipals)}}"#)
         #expect(try await assumeRole(forAll, token()).error == Self.denied())
-        let withMethod = try await service.role("mfa", trust: Self.federated(if: #"{"ForAnyValue:StringEquals":{"\#(Self.issuer):amr":"mfa"}}"#))
+        let withMethod = try await service.role(
+            "mfa", trust: Self.federated(if: #"{"ForAnyValue:StringEquals":{"\#(Self.issuer):amr":"mfa"}}"#))
         #expect(try await assumeRole(withMethod, token()).error == Self.denied())
         #expect(try await assumeRole(withMethod, token { $0.claims["amr"] = #"["pwd","mfa"]"# }).status == 200)
         #expect(
@@ -142,7 +163,9 @@ struct WebIdentityRoleTests {
             policy: Document.of(
                 Document.statement(
                     "Allow", ["secretsmanager:GetSecretValue"],
-                    if: #"{"StringEquals":{"aws:PrincipalTag/Team":"a","\#(Self.issuer):sub":"system:serviceaccount:ns:app"}}"#)))
+                    if:
+                        #"{"StringEquals":{"aws:PrincipalTag/Team":"a","\#(Self.issuer):sub":"system:serviceaccount:ns:app"}}"#
+                )))
         try await service.create("s", "value")
         let answer = try await assumeRole(open, tagged)
         #expect(answer.element("SourceIdentity") == "alice")
@@ -152,10 +175,12 @@ struct WebIdentityRoleTests {
         for (claim, value, word) in [
             (tags, #"{"principal_tags":{"\#(String(repeating: "k", count: 129))":["v"]}}"#, "principal_tags"),
             (tags, #"{"principal_tags":{"k":["\#(String(repeating: "v", count: 257))"]}}"#, "principal_tags"),
-            (tags, #"{"principal_tags":{\#(manyTags)}}"#, "principal_tags"), ("https://aws.amazon.com/source_identity", #""a""#, "source_identity"),
+            (tags, #"{"principal_tags":{\#(manyTags)}}"#, "principal_tags"),
+            ("https://aws.amazon.com/source_identity", #""a""#, "source_identity"),
             ("https://aws.amazon.com/source_identity", #""aws:alice""#, "source_identity"),
         ] {
-            let refusal = TestRefusal(type: "InvalidIdentityToken", message: "\(word) passed in claim is not in correct format.")
+            let refusal = TestRefusal(
+                type: "InvalidIdentityToken", message: "\(word) passed in claim is not in correct format.")
             #expect(try await assumeRole(open, token { $0.claims[claim] = value }).error == refusal)
         }
         let own = ["Tags.member.1.Key": "Team", "Tags.member.1.Value": "a", "SourceIdentity": "alice"]
@@ -174,7 +199,9 @@ struct WebIdentityRoleTests {
         let expired = token { $0.claims["exp"] = "\(TestService.Clock.start / 1_000 - 300)" }
         #expect(try await assumeRole(role, expired).error.type == "ExpiredTokenException")
         let oversized = try await assumeRole(role, token(), ["Policy": String(repeating: " ", count: 131_072)])
-        #expect(oversized.error == TestRefusal(type: "MalformedQueryString", message: "The request is longer than 131072 bytes."))
+        #expect(
+            oversized.error
+                == TestRefusal(type: "MalformedQueryString", message: "The request is longer than 131072 bytes."))
     }
 
     @Test func `an invalid token counts toward throttling the connection`() async throws {
@@ -188,13 +215,22 @@ struct WebIdentityRoleTests {
         let before = token()
         try await accounts.setProviderKeys(TokenMaker.keySet([("two", .p256)]), of: Self.provider)
         #expect(try await assumeRole(role, before).error == Self.refused)
-        #expect(try await assumeRole(role, token { 
-        $0.key = .p256
-        $0.header["alg"] = #""ES256""#
-        $0.header["kid"] = #""two""# }).status == 200)
+        #expect(
+            try await assumeRole(
+                role,
+                token {
+                    $0.key = .p256
+                    $0.header["alg"] = #""ES256""#
+                    $0.header["kid"] = #""two""#
+                }
+            ).status == 200)
         await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys("{}", of: Self.provider) }
-        await #expect(throws: OperatorError.self) { try await accounts.setProviderKeys(TokenMaker.keys, of: Self.provider + "D") }
-        await #expect(throws: OperatorError.self) { try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC") }
+        await #expect(throws: OperatorError.self) {
+            try await accounts.setProviderKeys(TokenMaker.keys, of: Self.provider + "D")
+        }
+        await #expect(throws: OperatorError.self) {
+            try await accounts.providerKeys(of: "https://oidc.example.com/id/ABC")
+        }
         #expect(try await accounts.providerKeys(of: Self.provider).keys == ["two"])
     }
 }

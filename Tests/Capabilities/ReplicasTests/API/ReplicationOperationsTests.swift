@@ -21,18 +21,23 @@ struct ReplicationOperationsTests {
         return service
     }
 
-    private func row(_ status: String, _ message: String? = nil, key: String = "alias/aws/secretsmanager") -> [String: String] {
+    private func row(_ status: String, _ message: String? = nil, key: String = "alias/aws/secretsmanager") -> [String:
+        String]
+    {
         var row = ["Region": other, "KmsKeyId": key, "Status": status]
         row["StatusMessage"] = message
         return row
     }
 
-    private func status(_ answer: TestAnswer) -> [[String: String]]? { answer.json["ReplicationStatus"] as? [[String: String]] }
+    private func status(_ answer: TestAnswer) -> [[String: String]]? {
+        answer.json["ReplicationStatus"] as? [[String: String]]
+    }
 
     @Test func `a primary lists its replicas, and cannot be deleted while it has any`() async throws {
         let service = try await service()
         let made = try await service.ok(
-            "CreateSecret", ["Name": "s", "SecretString": "v", "ClientRequestToken": newToken(), "AddReplicaRegions": regions])
+            "CreateSecret",
+            ["Name": "s", "SecretString": "v", "ClientRequestToken": newToken(), "AddReplicaRegions": regions])
         #expect(status(made) == [row("InProgress")])
         let arn = try #require(made.string("ARN"))
         let described = try await service.ok("DescribeSecret", ["SecretId": "s"])
@@ -42,11 +47,13 @@ struct ReplicationOperationsTests {
                 == .parameter("You can't delete secret \(arn) that still has replica regions [eu-west-1]."))
         #expect(
             try await service.call("StopReplicationToReplica", ["SecretId": "s"]).refusal
-                == .parameter("Operation not permitted on a primary secret. Call must be made in replica secret's region."))
+                == .parameter(
+                    "Operation not permitted on a primary secret. Call must be made in replica secret's region."))
         #expect(try await service.list(["Filters": [filter("primary-region", ["us"])]]) == ["s"])
         try await service.create("plain")
         #expect(try await service.list(["Filters": [filter("primary-region", ["us"])]]) == ["s"])
-        let removed = try await service.ok("RemoveRegionsFromReplication", ["SecretId": "s", "RemoveReplicaRegions": [other]])
+        let removed = try await service.ok(
+            "RemoveRegionsFromReplication", ["SecretId": "s", "RemoveReplicaRegions": [other]])
         #expect(removed.body == #"{"ARN":"\#(arn)","ReplicationStatus":[]}"#)
         #expect(try await status(service.ok("DescribeSecret", ["SecretId": "s"])) == nil)
         try await service.ok("DeleteSecret", ["SecretId": "s"])
@@ -55,14 +62,22 @@ struct ReplicationOperationsTests {
     @Test func `a failed replica reports the reason`() async throws {
         let service = try await service()
         try await service.create("s")
-        let request: [String: any Sendable] = ["SecretId": "s", "AddReplicaRegions": [["Region": other, "KmsKeyId": "alias/own"]]]
-        for _ in 0..<2 { #expect(try await status(service.ok("ReplicateSecretToRegions", request)) == [row("InProgress", key: "alias/own")]) }
+        let request: [String: any Sendable] = [
+            "SecretId": "s", "AddReplicaRegions": [["Region": other, "KmsKeyId": "alias/own"]],
+        ]
+        for _ in 0..<2 {
+            #expect(
+                try await status(service.ok("ReplicateSecretToRegions", request)) == [
+                    row("InProgress", key: "alias/own")
+                ])
+        }
         service.advance(milliseconds: 11_000)
         let late = try await status(service.ok("DescribeSecret", ["SecretId": "s"]))
         #expect(
             late == [
                 row(
-                    "Failed", "Replication failed: Region eu-west-1 has not taken the last change yet. It is tried again until it does.",
+                    "Failed",
+                    "Replication failed: Region eu-west-1 has not taken the last change yet. It is tried again until it does.",
                     key: "alias/own")
             ])
         for (result, reason) in [
@@ -85,19 +100,24 @@ struct ReplicationOperationsTests {
         let service = try await service()
         try await service.create("s")
         func refusal(_ region: String) async throws -> TestRefusal {
-            try await service.call("ReplicateSecretToRegions", ["SecretId": "s", "AddReplicaRegions": [["Region": region]]]).refusal
+            try await service.call(
+                "ReplicateSecretToRegions", ["SecretId": "s", "AddReplicaRegions": [["Region": region]]]
+            ).refusal
         }
         let many = (0..<257).map { _ in ["Region": other] }
         for (operation, member) in [
-            ("ReplicateSecretToRegions", many as any Sendable), ("RemoveRegionsFromReplication", many.map { $0["Region"] ?? "" }),
+            ("ReplicateSecretToRegions", many as any Sendable),
+            ("RemoveRegionsFromReplication", many.map { $0["Region"] ?? "" }),
         ] {
             let name = operation == "ReplicateSecretToRegions" ? "AddReplicaRegions" : "RemoveReplicaRegions"
             let refusal = try await service.call(operation, ["SecretId": "s", name: member]).refusal
-            #expect(refusal.type == "ValidationException" && refusal.message?.contains("less than or equal to 256") == true)
+            #expect(
+                refusal.type == "ValidationException" && refusal.message?.contains("less than or equal to 256") == true)
         }
         #expect(try await refusal(TestService.region) == .parameter("Invalid replica region."))
         #expect(
-            try await refusal("ap-south-1") == .parameter("Invalid replica region. This cluster is not paired with another one for ap-south-1."))
+            try await refusal("ap-south-1")
+                == .parameter("Invalid replica region. This cluster is not paired with another one for ap-south-1."))
     }
 
     @Test func `one region's keys cannot decrypt another region's values`() async throws {
@@ -113,22 +133,30 @@ struct ReplicationOperationsTests {
         }
         #expect(try await away.propose(.deliver(from: other, session: session, copies)) == .deliveries([.done]))
         #expect(try await away.ok("GetSecretValue", ["SecretId": "s"]).string("SecretString") == "a value")
-        let address = SecretAddress(key: SecretKey(account: try #require(AccountID(TestService.account)), name: try #require(SecretName("s"))))
+        let address = SecretAddress(
+            key: SecretKey(account: try #require(AccountID(TestService.account)), name: try #require(SecretName("s"))))
         for (one, another) in [(home, away), (away, home)] {
             let stored = try one.store.value(at: address, VersionSelector()).get()
             _ = try one.store.keyring.decrypt(stored.value, for: stored.version.context)
-            #expect(throws: KeyringError.self) { try another.store.keyring.decrypt(stored.value, for: stored.version.context) }
+            #expect(throws: KeyringError.self) {
+                try another.store.keyring.decrypt(stored.value, for: stored.version.context)
+            }
         }
     }
 
     static let changes: [(String, [String: any Sendable])] = [
-        ("PutSecretValue", ["SecretString": "w"]), ("UpdateSecret", ["Description": "d"]), ("TagResource", ["Tags": [["Key": "a", "Value": "b"]]]),
+        ("PutSecretValue", ["SecretString": "w"]), ("UpdateSecret", ["Description": "d"]),
+        ("TagResource", ["Tags": [["Key": "a", "Value": "b"]]]),
         ("UntagResource", ["TagKeys": ["a"]]),
         (
             "PutResourcePolicy",
-            ["ResourcePolicy": #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}]}"#]
+            [
+                "ResourcePolicy":
+                    #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}]}"#
+            ]
         ),
-        ("DeleteResourcePolicy", [:]), ("DeleteSecret", [:]), ("DeleteSecret", ["ForceDeleteWithoutRecovery": true]), ("RestoreSecret", [:]),
+        ("DeleteResourcePolicy", [:]), ("DeleteSecret", [:]), ("DeleteSecret", ["ForceDeleteWithoutRecovery": true]),
+        ("RestoreSecret", [:]),
         ("UpdateSecretVersionStage", ["VersionStage": "X", "MoveToVersionId": newToken()]),
         ("ReplicateSecretToRegions", ["AddReplicaRegions": [["Region": "eu-west-1"]]]),
         ("RemoveRegionsFromReplication", ["RemoveReplicaRegions": ["eu-west-1"]]),
@@ -138,8 +166,10 @@ struct ReplicationOperationsTests {
         let service = try await service()
         let secret = SecretReference(name: try #require(SecretName("s")), suffix: try #require(ARNSuffix("AbC123")))
         let content = SecretCopy<ReplicaValue>.Content(
-            request: 1, claim: .none, kmsKeyID: nil, description: "theirs", type: nil, tags: nil, policy: nil, versions: [])
-        let copy = SecretCopy<ReplicaValue>(account: try #require(AccountID(TestService.account)), secret: secret, change: .stored(content))
+            request: 1, claim: .none, kmsKeyID: nil, description: "theirs", type: nil, tags: nil, policy: nil,
+            versions: [])
+        let copy = SecretCopy<ReplicaValue>(
+            account: try #require(AccountID(TestService.account)), secret: secret, change: .stored(content))
         guard case .session(let session, _)? = try await service.propose(.beginSession(from: other)).regionAnswer else {
             Issue.record("a paired region may deliver")
             return
@@ -153,7 +183,9 @@ struct ReplicationOperationsTests {
             let all = members.merging(["SecretId": "s", "ClientRequestToken": newToken()]) { $1 }
             #expect(
                 try await service.call(operation, all).refusal
-                    == .parameter("Operation not permitted on a replica secret. Call must be made in primary secret's region."), "\(operation)")
+                    == .parameter(
+                        "Operation not permitted on a replica secret. Call must be made in primary secret's region."),
+                "\(operation)")
         }
         let arn = try #require(described.string("ARN"))
         #expect(try await service.ok("StopReplicationToReplica", ["SecretId": "s"]).body == #"{"ARN":"\#(arn)"}"#)
@@ -161,7 +193,8 @@ struct ReplicationOperationsTests {
             try await service.call("StopReplicationToReplica", ["SecretId": "s"]).refusal
                 == .parameter("Operation not permitted on a primary/standalone secret."))
         #expect(try await service.ok("DescribeSecret", ["SecretId": "s"]).string("PrimaryRegion") == TestService.region)
-        try await service.ok("UpdateSecret", ["SecretId": "s", "Description": "ours", "ClientRequestToken": newToken()])
+        try await service.ok(
+            "UpdateSecret", ["SecretId": "s", "Description": "ours", "ClientRequestToken": newToken()])
         try await service.ok("DeleteSecret", ["SecretId": "s"])
     }
 }
@@ -171,8 +204,10 @@ extension TestService {
     @discardableResult
     fileprivate func propose(_ command: RegionCommand) async throws -> Outcome {
         guard let account = AccountID(Self.account) else { preconditionFailure("twelve digits are an account") }
-        let mutation = Mutation(account: account, at: now, keyTerm: store.keyring.currentTerm, command: .region(command))
-        let outcome = try await withCheckedContinuation { made in log.propose(mutation) { made.resume(returning: $0) } }.get()
+        let mutation = Mutation(
+            account: account, at: now, keyTerm: store.keyring.currentTerm, command: .region(command))
+        let outcome = try await withCheckedContinuation { made in log.propose(mutation) { made.resume(returning: $0) } }
+            .get()
         await withCheckedContinuation { seen in log.applier.whenEverythingIsVisible { seen.resume() } }
         return outcome
     }

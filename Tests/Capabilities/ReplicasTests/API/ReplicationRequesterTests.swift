@@ -11,13 +11,16 @@ struct ReplicationRequesterTests {
 
     private func requester(_ kind: Principal.Kind) -> ReplicationRequester {
         ReplicationRequester(
-            principal: Principal(kind, in: "1", accessKeyID: "K"), now: Timestamp(millisecondsSince1970: 5), region: "r", sourceAddress: "a",
+            principal: Principal(kind, in: "1", accessKeyID: "K"), now: Timestamp(millisecondsSince1970: 5),
+            region: "r", sourceAddress: "a",
             userAgent: nil, referer: nil)
     }
 
     @Test("the encoding is stable")
     func bytes() {
-        let parts: [[UInt8]] = [[1, 11, 1, 49, 1, 75, 2, 1, 105, 1, 110, 1, 47], [0, 0, 0, 0, 0, 0, 0, 5], [1, 1, 97, 0, 0]]
+        let parts: [[UInt8]] = [
+            [1, 11, 1, 49, 1, 75, 2, 1, 105, 1, 110, 1, 47], [0, 0, 0, 0, 0, 0, 0, 5], [1, 1, 97, 0, 0],
+        ]
         #expect(requester(.user(Principal.User(id: "i", name: "n"))).encode() == Array(parts.joined()))
     }
 
@@ -30,6 +33,8 @@ struct ReplicationRequesterTests {
         let stored = requester(.session(session))
         let bytes = stored.encode()
         #expect(ReplicationRequester.decode(bytes, in: Self.scope)?.principal == stored.principal)
-        for count in 0..<bytes.count { #expect(ReplicationRequester.decode(Array(bytes.prefix(count)), in: Self.scope)?.principal == nil) }
+        for count in 0..<bytes.count {
+            #expect(ReplicationRequester.decode(Array(bytes.prefix(count)), in: Self.scope)?.principal == nil)
+        }
     }
 }

@@ -14,10 +14,13 @@ struct AccountsOutboxTests {
         let account = try #require(TestRegion.account)
         let revision = try #require(try region.store.identities(of: account, after: .max)).revision
         let rows = numbers.map { number in
-            let content = path.map { Array(#"{"createdAt":1,"id":"G\#(number)","name":"g\#(number)","path":"\#($0)"}"#.utf8) }
+            let content = path.map {
+                Array(#"{"createdAt":1,"id":"G\#(number)","name":"g\#(number)","path":"\#($0)"}"#.utf8)
+            }
             return ChangeIdentities.Row(key: [3] + "g\(number)".utf8, content: content)
         }
-        try await region.propose(.changeIdentities(ChangeIdentities(basis: AccessBasis(account: account, revision: revision), rows: rows)))
+        try await region.propose(
+            .changeIdentities(ChangeIdentities(basis: AccessBasis(account: account, revision: revision), rows: rows)))
     }
 
     /// Runs a new delivery session until both regions match.
@@ -31,7 +34,9 @@ struct AccountsOutboxTests {
         while let request = try await outbox.next(canStartRound: false) {
             if case .list = request { pages += 1 }
             if case .store(_, let part) = request { rows += part.rows.count }
-            try outbox.handleResponse(try await other.home.receive(Delivery(session: session, subject: .accounts, batch: request.encode()), from: home.name))
+            try outbox.handleResponse(
+                try await other.home.receive(
+                    Delivery(session: session, subject: .accounts, batch: request.encode()), from: home.name))
         }
         let account = try #require(TestRegion.account)
         #expect(try [RowDigest](of: account, in: home.store).digest == [RowDigest](of: account, in: other.store).digest)
@@ -61,7 +66,9 @@ struct AccountsOutboxTests {
         let part = PlaintextAccountPart(
             isFirst: true, isLast: false, rows: [.init(key: [2], content: [7], secrets: [secret])],
             rootKeys: [.init(id: "A", isActive: true, secret: secret)])
-        let bytes = AccountsRequest.store(try #require(TestRegion.account), part).encode().withUnsafeBytes { [UInt8]($0) }
+        let bytes = AccountsRequest.store(try #require(TestRegion.account), part).encode().withUnsafeBytes {
+            [UInt8]($0)
+        }
         let rest: [UInt8] = [1, 0, 1, 1, 2, 1, 1, 7, 1, 1, 115, 1, 1, 65, 1, 1, 115]
         let expected = [4, 12] + Array("123456789012".utf8) + rest
         #expect(bytes == expected)

@@ -11,20 +11,31 @@ import Testing
 struct AuthorityUpdateTests {
     @Test("only the newest known CA can name a successor or drop its predecessor")
     func acceptedUpdates() throws {
-        let made = try ["old", "new", "other"].map { try CertificateAuthority.make(commonName: $0, validityDays: 1, now: 1_000) }
+        let made = try ["old", "new", "other"].map {
+            try CertificateAuthority.make(commonName: $0, validityDays: 1, now: 1_000)
+        }
         let old = made[0]
         let new = made[1]
         let other = made[2]
-        func accepts(_ announced: [CertificateAuthority], from issuer: CertificateAuthority, knowing known: [CertificateAuthority]) throws -> Bool {
-            let template = CertificateTemplate(commonName: "node", names: [.dns("node")], purposes: [.clientAuthentication], validitySeconds: 600)
-            let region = Region(name: "r", clusterID: "c", authorityPEM: known.map(\.certificatePEM).joined(), endpoints: [])
+        func accepts(
+            _ announced: [CertificateAuthority], from issuer: CertificateAuthority,
+            knowing known: [CertificateAuthority]
+        ) throws -> Bool {
+            let template = CertificateTemplate(
+                commonName: "node", names: [.dns("node")], purposes: [.clientAuthentication], validitySeconds: 600)
+            let region = Region(
+                name: "r", clusterID: "c", authorityPEM: known.map(\.certificatePEM).joined(), endpoints: [])
             let presented = try Certificate(pem: try issuer.issue(template, now: 1_000).certificatePEM)
             return region.accepts(announced.map(\.certificatePEM).joined(), from: presented)
         }
         #expect(try accepts([old, new], from: old, knowing: [old]))
         #expect(try accepts([new], from: new, knowing: [old, new]))
-        for announced in [[], [new], [new, old], [old, new, other]] { #expect(try !accepts(announced, from: old, knowing: [old])) }
-        for announced in [[old], [old, other], [new], [new, other]] { #expect(try !accepts(announced, from: old, knowing: [old, new])) }
+        for announced in [[], [new], [new, old], [old, new, other]] {
+            #expect(try !accepts(announced, from: old, knowing: [old]))
+        }
+        for announced in [[old], [old, other], [new], [new, other]] {
+            #expect(try !accepts(announced, from: old, knowing: [old, new]))
+        }
         #expect(try !accepts([old, new], from: new, knowing: [new]), "a node that is behind")
     }
 
@@ -37,9 +48,11 @@ struct AuthorityUpdateTests {
         let end: [UInt8] = [0, 8, 1, 1, 1, 0x41] + update.trusted.bytes
         #expect(Array(request.body.readableBytesView) == start + end)
         #expect(try GreetingRequest(decoding: request.body) == request)
-        #expect(GreetingRequest(members: members, level: .v0_8, authorities: update).body.readableBytes == start.count + 2)
+        #expect(
+            GreetingRequest(members: members, level: .v0_8, authorities: update).body.readableBytes == start.count + 2)
         let paused = AuthorityUpdate(ownPEM: nil, trusted: update.trusted)
-        let greeting = GreetingResponse(dialsCaller: true, endpoints: [], members: members, level: .v0_9, authorities: paused)
+        let greeting = GreetingResponse(
+            dialsCaller: true, endpoints: [], members: members, level: .v0_9, authorities: paused)
         #expect(try GreetingResponse(decoding: greeting.body) == greeting)
     }
 }

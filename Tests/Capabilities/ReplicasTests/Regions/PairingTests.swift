@@ -59,7 +59,9 @@ struct PairingTests {
             try await here.add(there, token)
             try await here.add(there, token)
             let third = try await TestRegion("ap-south-1")
-            #expect(try await refusal { try await third.add(there, token) }?.contains("the token is unknown, expired or used up") == true)
+            #expect(
+                try await refusal { try await third.add(there, token) }?.contains(
+                    "the token is unknown, expired or used up") == true)
             #expect(try there.store.regions().map(\.region.name) == ["us-east-1"] && third.store.regions().isEmpty)
             await third.stop()
         }
@@ -71,7 +73,9 @@ struct PairingTests {
             let authority = try Certificate(pem: try #require(try there.home.regionInfo()).authorityPEM)
             let tokens = [RegionToken.make(authority: authority), try await there.token(seconds: -1)]
             for token in tokens {
-                #expect(try await refusal { try await here.add(there, token) }?.contains("the token is unknown, expired or used up") == true)
+                #expect(
+                    try await refusal { try await here.add(there, token) }?.contains(
+                        "the token is unknown, expired or used up") == true)
             }
             #expect(try here.store.regions().isEmpty && there.store.regions().isEmpty)
         }
@@ -82,7 +86,8 @@ struct PairingTests {
         try await withRegions { here, there in
             let third = try await TestRegion("ap-south-1")
             let token = try await there.token()
-            #expect(try await refusal { try await here.add(third, token) }?.hasSuffix("belongs to another cluster") == true)
+            #expect(
+                try await refusal { try await here.add(third, token) }?.hasSuffix("belongs to another cluster") == true)
             #expect(try third.store.regions().isEmpty)
             await third.stop()
         }
@@ -93,22 +98,30 @@ struct PairingTests {
         try await withRegions { here, there in
             let token = try await there.token()
             func add(_ name: String) async throws {
-                try await here.admin.add(name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.authority))
+                try await here.admin.add(
+                    name, endpoints: [there.address], ownEndpoints: nil, token: (token.key, token.authority))
             }
             #expect(try await refusal { try await add("us-east-1") }?.contains("own region") == true)
-            #expect(try await refusal { try await add("eu-west-2") }?.contains("serves another region than the one that you named") == true)
+            #expect(
+                try await refusal { try await add("eu-west-2") }?.contains(
+                    "serves another region than the one that you named") == true)
             let long = String(repeating: "a", count: 129)
             #expect(try await refusal { try await add(long) }?.contains("invalid region name") == true)
             #expect(try await refusal { try await here.admin.remove(long) }?.contains("invalid region name") == true)
-            #expect(try await refusal { try await here.admin.setPaused(true, long) }?.contains("invalid region name") == true)
+            #expect(
+                try await refusal { try await here.admin.setPaused(true, long) }?.contains("invalid region name")
+                    == true)
             let many = Array(repeating: there.address, count: 65)
             #expect(
                 try await refusal {
-                    try await here.admin.add("eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.authority))
+                    try await here.admin.add(
+                        "eu-west-1", endpoints: many, ownEndpoints: nil, token: (token.key, token.authority))
                 }?.contains("64 addresses") == true)
             let twin = try await TestRegion("eu-west-1")
             try await here.add(there, token)
-            #expect(try await refusal { try await here.add(twin, try await twin.token()) }?.contains("remove that one first") == true)
+            #expect(
+                try await refusal { try await here.add(twin, try await twin.token()) }?.contains(
+                    "remove that one first") == true)
             #expect(try here.store.region("eu-west-1")?.region == there.home.regionInfo())
             await twin.stop()
         }
@@ -121,9 +134,13 @@ struct PairingTests {
             let credential = try await here.home.credential()
             let authority = try #require(try there.home.regionInfo()).authorityPEM
             func greet(as name: String) async throws {
-                let link = try await RegionLink.open(to: there.address, frameBytesMax: 1_024, on: MultiThreadedEventLoopGroup.singleton) {
+                let link = try await RegionLink.open(
+                    to: there.address, frameBytesMax: 1_024, on: MultiThreadedEventLoopGroup.singleton
+                ) {
                     () throws(TLSError) in
-                    try TLSContext.peer(credential: credential, trusting: authority, applicationProtocol: name) { _ in true }.makeSessionToAnyPeer()
+                    try TLSContext.peer(credential: credential, trusting: authority, applicationProtocol: name) { _ in
+                        true
+                    }.makeSessionToAnyPeer()
                 }
                 _ = try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest))
             }
@@ -140,13 +157,17 @@ struct PairingTests {
             let token = try await there.token()
             var card = try #require(try third.home.regionInfo())
             for (name, clusterID) in [
-                ("us-east-1", here.store.keyring.clusterID), ("us-east-1", card.clusterID), ("sa-east-1", here.store.keyring.clusterID),
+                ("us-east-1", here.store.keyring.clusterID), ("us-east-1", card.clusterID),
+                ("sa-east-1", here.store.keyring.clusterID),
             ] {
                 card.name = name
                 card.clusterID = clusterID
                 let pairing = PairingClient(
-                    region: "eu-west-1", token: token.key, authority: token.authority, caller: card, group: MultiThreadedEventLoopGroup.singleton)
-                #expect(try await refusal { _ = try await pairing.pair([there.address]) }?.contains("remove that one there first") == true)
+                    region: "eu-west-1", token: token.key, authority: token.authority, caller: card,
+                    group: MultiThreadedEventLoopGroup.singleton)
+                #expect(
+                    try await refusal { _ = try await pairing.pair([there.address]) }?.contains(
+                        "remove that one there first") == true)
             }
             #expect(try there.store.regions().map(\.region) == [here.home.regionInfo()])
             await third.stop()
@@ -158,7 +179,9 @@ struct PairingTests {
         try await withRegions { here, there in
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region("eu-west-1")).region
-            let link = try await RegionDialer(home: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton).connect().link
+            let link = try await RegionDialer(
+                home: here.home, region: region, group: MultiThreadedEventLoopGroup.singleton
+            ).connect().link
             for kind in [RegionFrameKind.openSession, .fetch] {
                 await #expect(throws: RegionRefusal.malformed) {
                     try await link.send(kind, SessionStart(number: 1, historyID: 1).body, expecting: .fetched) { _ in }
@@ -172,7 +195,8 @@ struct PairingTests {
         try await withRegions { here, there in
             let given = [try #require(NodeAddress(host: "localhost", port: here.address.port))]
             let token = try await there.token()
-            try await here.admin.add(there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.authority))
+            try await here.admin.add(
+                there.name, endpoints: [there.address], ownEndpoints: given, token: (token.key, token.authority))
             let region = try #require(try there.store.region(here.name)).region
             #expect(region.endpoints == given)
             let caller = RegionDialer(home: there.home, region: region, group: MultiThreadedEventLoopGroup.singleton)
@@ -186,21 +210,28 @@ struct PairingTests {
             try await here.add(there, try await there.token())
             let region = try #require(try here.store.region(there.name)).region
             func call(as home: LocalClusterContext) async throws {
-                _ = try await RegionDialer(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton).connect()
+                _ = try await RegionDialer(home: home, region: region, group: MultiThreadedEventLoopGroup.singleton)
+                    .connect()
             }
             let key = try PrivateKey.generateP256()
             let hash = SHA256.hash("token".utf8.span.bytes)
-            try await here.propose(.cluster(.createJoinToken(hash: hash, expiresAt: TestRegion.now.adding(milliseconds: 60_000))))
-            let node = NewNode(peerAddress: here.address, apiAddress: here.address, publicKey: try key.publicKeySHA256(), version: "test")
+            try await here.propose(
+                .cluster(.createJoinToken(hash: hash, expiresAt: TestRegion.now.adding(milliseconds: 60_000))))
+            let node = NewNode(
+                peerAddress: here.address, apiAddress: here.address, publicKey: try key.publicKeySHA256(),
+                version: "test")
             #expect(try await here.propose(.cluster(.admitNode(tokenHash: hash, node))) == .node(NodeID(2)))
             let identity = try NodeIdentity(
-                first: NodeID(2), key: key, of: try #require(try here.store.clusterRecord()), keyring: here.store.keyring,
+                first: NodeID(2), key: key, of: try #require(try here.store.clusterRecord()),
+                keyring: here.store.keyring,
                 now: TestRegion.now.millisecondsSince1970 / 1_000 - 60)
             let second = LocalClusterContext(here.secrets, clock: { TestRegion.now }) { identity.credential }
             try await call(as: second)
             try await here.propose(.cluster(.removeNode(NodeID(2))))
             try await call(as: here.home)
-            #expect(try there.store.region(here.name)?.members == here.home.members(for: try #require(try here.store.region(there.name))))
+            #expect(
+                try there.store.region(here.name)?.members
+                    == here.home.members(for: try #require(try here.store.region(there.name))))
             await #expect(throws: RegionLinkFailure.self) { try await call(as: second) }
             try await call(as: here.home)
 
@@ -220,15 +251,23 @@ struct PairingTests {
             let token = try await there.token()
             try await here.add(there, token)
             let caller = RegionDialer(
-                home: here.home, region: try #require(try here.store.region("eu-west-1")).region, group: MultiThreadedEventLoopGroup.singleton)
+                home: here.home, region: try #require(try here.store.region("eu-west-1")).region,
+                group: MultiThreadedEventLoopGroup.singleton)
             let link = try await caller.connect().link
             try await there.admin.remove("us-east-1")
             // The existing link closes on the next request, and new links are refused.
-            await #expect(throws: RegionLinkFailure.self) { try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest)) }
+            await #expect(throws: RegionLinkFailure.self) {
+                try await link.greet(with: GreetingRequest(members: RegionMembers(), level: .newest))
+            }
             await #expect(throws: RegionLinkFailure.notPaired) { try await caller.connect() }
             #expect(try await refusal { try await here.add(there, token) }?.contains("used up") == true)
-            #expect(try await here.admin.list().map(\.problem) == ["does not know this cluster, or no longer; pair the two again"])
-            #expect(try await refusal { try await there.admin.remove("us-east-1") }?.contains("no region 'us-east-1' is paired") == true)
+            #expect(
+                try await here.admin.list().map(\.problem) == [
+                    "does not know this cluster, or no longer; pair the two again"
+                ])
+            #expect(
+                try await refusal { try await there.admin.remove("us-east-1") }?.contains(
+                    "no region 'us-east-1' is paired") == true)
         }
     }
 }

@@ -18,7 +18,9 @@ import struct Raft.NodeID
 struct ReplicationTests {
     private let secret: SecretReference
 
-    init() throws { secret = SecretReference(name: try #require(SecretName("app/db")), suffix: try #require(ARNSuffix("AbCdEf"))) }
+    init() throws {
+        secret = SecretReference(name: try #require(SecretName("app/db")), suffix: try #require(ARNSuffix("AbCdEf")))
+    }
 
     /// Runs `body` with two paired regions. Each region's leader task starts after `before` returns.
     private func withPair(
@@ -42,7 +44,8 @@ struct ReplicationTests {
     }
 
     private func replicate(_ secret: SecretReference, from region: TestRegion, to other: TestRegion) async throws {
-        try await region.propose(.region(.addReplicas(secret, ReplicaRequest([ReplicaRequest.Target(region: other.name)]))))
+        try await region.propose(
+            .region(.addReplicas(secret, ReplicaRequest([ReplicaRequest.Target(region: other.name)]))))
     }
 
     @Test("successive writes in one region can be read in the other", arguments: [true, false])
@@ -76,7 +79,10 @@ struct ReplicationTests {
             try await replicate(secret, from: there, to: here)
             await eventually("the value is here") { try here.read(secret) == "from there" }
             #expect(here.leaderLog.commands.contains(.region(.beginSession(from: there.name))))
-            #expect(here.leaderLog.commands.contains { if case .deliver? = $0.value as? RegionCommand { true } else { false } })
+            #expect(
+                here.leaderLog.commands.contains {
+                    if case .deliver? = $0.value as? RegionCommand { true } else { false }
+                })
         }
     }
 
@@ -152,18 +158,24 @@ struct ReplicationTests {
             }
         ) { here, there in
             let account = try #require(TestRegion.account)
-            let wrapped = there.store.keyring.wrapCredential(.random(count: 40), accessKeyID: "A", account: account.description)
+            let wrapped = there.store.keyring.wrapCredential(
+                .random(count: 40), accessKeyID: "A", account: account.description)
             try await there.propose(.putAccessKey(PutAccessKey(id: "A", wrappedSecret: wrapped, isActive: true)))
             try await there.write("value", to: secret)
             try await replicate(secret, from: there, to: here)
-            await eventually("value and key are here") { try here.read(secret) == "value" && here.store.accessKey("A") != nil }
+            await eventually("value and key are here") {
+                try here.read(secret) == "value" && here.store.accessKey("A") != nil
+            }
             for holder in [here, there] {
-                let stored = try holder.store.value(at: SecretAddress(key: SecretKey(account: account, name: secret.name)), VersionSelector()).get()
+                let stored = try holder.store.value(
+                    at: SecretAddress(key: SecretKey(account: account, name: secret.name)), VersionSelector()
+                ).get()
                 let key = try #require(try holder.store.accessKey("A")).wrappedSecret
                 for opener in [here, there] {
                     let keyring = opener.store.keyring
                     let value = try? keyring.decrypt(stored.value, for: stored.version.context)
-                    let secretAccessKey = try? keyring.unwrapCredential(key.span.bytes, accessKeyID: "A", account: account.description)
+                    let secretAccessKey = try? keyring.unwrapCredential(
+                        key.span.bytes, accessKeyID: "A", account: account.description)
                     #expect((value != nil) == (opener === holder) && (secretAccessKey != nil) == (opener === holder))
                 }
             }
@@ -172,12 +184,17 @@ struct ReplicationTests {
 
     @Test("a region reports its nodes' current addresses, and configured ones are kept")
     func addresses() async throws {
-        func nameOfAddress(_ region: TestRegion) throws -> NodeAddress { try #require(NodeAddress(host: "localhost", port: region.address.port)) }
+        func nameOfAddress(_ region: TestRegion) throws -> NodeAddress {
+            try #require(NodeAddress(host: "localhost", port: region.address.port))
+        }
         try await withPair(before: { _, there in
-            try await there.propose(.cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: try nameOfAddress(there)))))
+            try await there.propose(
+                .cluster(.updateNode(UpdateNode(id: NodeID(1), peerAddress: try nameOfAddress(there)))))
         }) { here, there in
             let expected = [there.address, try nameOfAddress(there)]
-            await eventually("both addresses are known") { try here.store.region(there.name)?.region.endpoints == expected }
+            await eventually("both addresses are known") {
+                try here.store.region(there.name)?.region.endpoints == expected
+            }
         }
     }
 
@@ -186,7 +203,9 @@ struct ReplicationTests {
         try await withPair { here, there in
             let old = try await there.home.beginSession(from: here.name)
             let new = try await there.home.beginSession(from: here.name)
-            await #expect(throws: RegionRefusal.sessionEnded) { try await there.home.receive([].encode(), from: here.name, session: old.number) }
+            await #expect(throws: RegionRefusal.sessionEnded) {
+                try await there.home.receive([].encode(), from: here.name, session: old.number)
+            }
             #expect(try await there.home.receive([].encode(), from: here.name, session: new.number) == [])
             // The real leader starts a new session.
             try await here.write("first", to: secret)
@@ -197,7 +216,9 @@ struct ReplicationTests {
 }
 
 /// Polls until `condition` holds. Records an issue after a timeout that is long enough for slow machines.
-func eventually(_ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool) async {
+func eventually(
+    _ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool
+) async {
     let deadline = ContinuousClock.now + .seconds(30)
     while await (try? condition()) != true {
         guard ContinuousClock.now < deadline else {

@@ -28,7 +28,9 @@ struct WireTests {
         #expect(bytes == [0, 0, 0, 4, 3, 7, 8, 9])
         for parts in [[bytes], bytes.map { [$0] }, [Array(bytes[..<5]), Array(bytes[5...])]] {
             let frames = try Self.frames(parts + [bytes])
-            #expect(frames.map(\.kind) == [.greet, .greet] && frames.map(\.body) == Array(repeating: ByteBuffer(bytes: [7, 8, 9]), count: 2))
+            #expect(
+                frames.map(\.kind) == [.greet, .greet]
+                    && frames.map(\.body) == Array(repeating: ByteBuffer(bytes: [7, 8, 9]), count: 2))
         }
         #expect(try Self.frames([Array(bytes.dropLast())]).isEmpty, "it is cut")
     }
@@ -56,7 +58,8 @@ struct WireTests {
         #expect(try GreetingResponse(decoding: later) == greeting, "a later release may say more")
         let start = SessionStart(number: 5, historyID: 6)
         #expect(try SessionStart(decoding: start.body) == start)
-        let delivery = try Delivery(decoding: Delivery(session: 7, batch: SecretBytes(copying: "batch".utf8.span.bytes)).body)
+        let delivery = try Delivery(
+            decoding: Delivery(session: 7, batch: SecretBytes(copying: "batch".utf8.span.bytes)).body)
         #expect(delivery.session == 7 && delivery.batch.withUnsafeBytes { $0.elementsEqual("batch".utf8) })
         #expect(throws: DecodingFailure.truncated) { try Delivery(decoding: ByteBuffer(bytes: [1, 2, 3])) }
         let results: [DeliveryResult] = [.done, .incomplete]

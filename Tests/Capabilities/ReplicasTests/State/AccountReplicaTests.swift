@@ -17,12 +17,20 @@ struct AccountReplicaTests {
         let place = try RegionFixture("here")
         let primary = SecretReference.of("p")
         let replica = SecretReference.of("r")
-        func arn(_ secret: SecretReference) -> SecretARN { place.store.scope.arn(account: StoreFixture.account, secret) }
-        func apply(_ command: AccountReplicaCommand) throws { #expect(try place.fixture.apply(.accountReplica(command)).failure == nil) }
+        func arn(_ secret: SecretReference) -> SecretARN {
+            place.store.scope.arn(account: StoreFixture.account, secret)
+        }
+        func apply(_ command: AccountReplicaCommand) throws {
+            #expect(try place.fixture.apply(.accountReplica(command)).failure == nil)
+        }
         func copy(after version: String) throws -> AccountReplicaCommand {
             _ = try place.fixture.put("p", version, value: version)
-            let delivery = try #require(try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first).delivery
-            return .copy(primary, position: delivery.position, delivery.copy.mapValues { ReplicaValue(value: $1, fingerprint: .of("f")) })
+            let delivery = try #require(
+                try place.store.pendingCopies(after: 0, skipping: DeliveryBackoff(), limit: 1).first
+            ).delivery
+            return .copy(
+                primary, position: delivery.position,
+                delivery.copy.mapValues { ReplicaValue(value: $1, fingerprint: .of("f")) })
         }
         try place.create("p", "one")
         try apply(.create(CreateSecret(secret: replica), primary: arn(primary)))
@@ -51,7 +59,10 @@ struct AccountReplicaTests {
         let arn: [UInt8] = written { $0.write(secret.arn) }
         let seven: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 7]
         let links: [(AccountLink, [[UInt8]])] = [
-            (.primary(.init(replica: secret.arn, role: "r", position: 7, result: .keyDenied)), [[1], arn, [1, 1, 1, 114], seven, [12]]),
+            (
+                .primary(.init(replica: secret.arn, role: "r", position: 7, result: .keyDenied)),
+                [[1], arn, [1, 1, 1, 114], seven, [12]]
+            ),
             (.replica(of: secret.arn, wasAssociated: true), [[1], arn, [0, 1]]),
         ]
         for (link, parts) in links {
@@ -59,7 +70,8 @@ struct AccountReplicaTests {
             #expect(try bytes == Array(parts.joined()) && AccountLink(decoding: bytes.span.bytes) == link)
         }
         let commands: [(AccountReplicaCommand, [[UInt8]])] = [
-            (.create(create, primary: secret.arn), [[1], written { $0.write(create) }, arn]), (.promote(secret), [[2], name]),
+            (.create(create, primary: secret.arn), [[1], written { $0.write(create) }, arn]),
+            (.promote(secret), [[2], name]),
             (.associate(secret, replica: secret.arn, role: nil), [[3], name, arn, [0]]),
             (.disassociate(secret, replica: secret.arn), [[4], name, arn]),
             (.copy(secret, position: 7, copy), [[5], name, seven, written { $0.write(replica: copy) }]),

@@ -23,18 +23,25 @@ struct AccountsHomeTests {
     }
 
     @discardableResult
-    private func send(_ user: UInt8, isFirst: Bool = true, isLast: Bool = true, keys: [PutAccessKey] = [], from region: String = "home") throws
+    private func send(
+        _ user: UInt8, isFirst: Bool = true, isLast: Bool = true, keys: [PutAccessKey] = [],
+        from region: String = "home"
+    ) throws
         -> Outcome
     {
-        let part = AccountPart(isFirst: isFirst, isLast: isLast, rows: [.init(key: [2, user], content: [1])], rootKeys: keys)
+        let part = AccountPart(
+            isFirst: isFirst, isLast: isLast, rows: [.init(key: [2, user], content: [1])], rootKeys: keys)
         return try here.apply(.accounts(.store(part, from: region, session: try session(region))))
     }
 
-    private func rows() throws -> StateStore.IdentityRows { try #require(try here.store.identities(of: StoreFixture.account, after: 0)) }
+    private func rows() throws -> StateStore.IdentityRows {
+        try #require(try here.store.identities(of: StoreFixture.account, after: 0))
+    }
 
     private func change(_ key: [UInt8]) throws -> Outcome {
         let basis = AccessBasis(account: StoreFixture.account, revision: try rows().revision)
-        return try here.fixture.apply(.changeIdentities(ChangeIdentities(basis: basis, rows: [.init(key: key, content: [1])])))
+        return try here.fixture.apply(
+            .changeIdentities(ChangeIdentities(basis: basis, rows: [.init(key: key, content: [1])])))
     }
 
     @Test("a multi-part change becomes visible atomically, and an aborted one never does")
@@ -87,7 +94,8 @@ struct AccountsHomeTests {
         }
         #expect(try announce("home", 0, ["here", "third"]) == "home" && announce("stranger", 9, ["here"]) == "home")
         #expect(try send(1, from: "third").failure != nil)
-        #expect(try announce("third", 1, ["here", "home"]) == "third" && announce("home", 0, ["here", "third"]) == "third")
+        #expect(
+            try announce("third", 1, ["here", "home"]) == "third" && announce("home", 0, ["here", "third"]) == "third")
         #expect(try send(1).failure != nil && rows().keys.isEmpty)
     }
 }

@@ -14,9 +14,10 @@ struct PairingStateTests {
     let place: RegionFixture
     let other: RegionFixture
 
-    init() throws { 
-    place = try RegionFixture("eu-north-1")
-    other = try RegionFixture("us-east-1") }
+    init() throws {
+        place = try RegionFixture("eu-north-1")
+        other = try RegionFixture("us-east-1")
+    }
 
     private func token(_ text: String) throws {
         try place.apply(.createToken(key: .of(text), expiresAt: place.fixture.now.adding(milliseconds: 60_000)))
@@ -33,7 +34,9 @@ struct PairingStateTests {
         third.clusterID = "third"
         #expect(try place.apply(.pair(third, token: .of("t"))) == .failed(.region(.tokenUsed)))
         #expect(try place.apply(.remove(region: other.region)) == .done)
-        #expect(try place.apply(.pair(other.regionInfo, token: .of("t"))) == .failed(.region(.tokenUsed)), "it was removed since")
+        #expect(
+            try place.apply(.pair(other.regionInfo, token: .of("t"))) == .failed(.region(.tokenUsed)),
+            "it was removed since")
         try token("late")
         place.fixture.now = place.fixture.now.adding(milliseconds: 60_000)
         #expect(try place.apply(.pair(other.regionInfo, token: .of("late"))) == .failed(.region(.tokenExpired)))
@@ -57,7 +60,9 @@ struct PairingStateTests {
         #expect(try place.apply(.pair(place.regionInfo, token: nil)) == .failed(.region(.ownRegion)))
         #expect(try place.apply(.setPaused(true, region: other.region)) == .done)
         #expect(try place.store.region(other.region)?.isPaused == true)
-        for command in [RegionCommand.setPaused(true, region: "none"), .remove(region: "none"), .beginSession(from: "none")] {
+        for command in [
+            RegionCommand.setPaused(true, region: "none"), .remove(region: "none"), .beginSession(from: "none"),
+        ] {
             #expect(try place.apply(command) == .failed(.region(.regionNotFound("none"))))
         }
     }
@@ -66,7 +71,8 @@ struct PairingStateTests {
     func members() throws {
         try place.apply(.pair(other.regionInfo, token: nil))
         func report(_ active: [UInt64], removedAt: Int64) throws -> [UInt64]? {
-            let members = RegionMembers(active: active.map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: removedAt))
+            let members = RegionMembers(
+                active: active.map(NodeID.init), removedAt: Timestamp(millisecondsSince1970: removedAt))
             #expect(try place.apply(.setMembers(members, region: other.region)) == .done)
             return try place.store.region(other.region)?.members.active.map(\.raw)
         }
@@ -75,13 +81,17 @@ struct PairingStateTests {
         #expect(try report([1, 3], removedAt: 5_000) == [1, 3])
         #expect(try report([1, 2, 3], removedAt: 0) == [1, 3], "it is behind, or was removed")
         let members = try #require(try place.store.region(other.region)).members
-        #expect(members.admits(NodeID(1), issuedAt: 0) && !members.admits(NodeID(2), issuedAt: 4) && members.admits(NodeID(4), issuedAt: 5))
+        #expect(
+            members.admits(NodeID(1), issuedAt: 0) && !members.admits(NodeID(2), issuedAt: 4)
+                && members.admits(NodeID(4), issuedAt: 5))
     }
 
     @Test("old tokens make room for new ones")
     func tokens() throws {
         for number in 0..<64 { try token("\(number)") }
-        #expect(try place.apply(.createToken(key: .of("more"), expiresAt: place.fixture.now)) == .failed(.region(.tooManyTokens)))
+        #expect(
+            try place.apply(.createToken(key: .of("more"), expiresAt: place.fixture.now))
+                == .failed(.region(.tooManyTokens)))
         #expect(try place.store.regionTokenKeys().count == 64)
         place.fixture.now = place.fixture.now.adding(days: 60)
         try token("more")

@@ -26,7 +26,8 @@ struct PromotionTests {
     }
 
     private func promote(_ place: RegionFixture, from lost: RegionFixture) throws {
-        try place.apply(.beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).number))
+        try place.apply(
+            .beginPromotion(from: lost.region, number: try place.store.promotionPlan(from: lost.region).number))
         #expect(try place.apply(.takeOver(.of("s"))).failure == nil)
         _ = try place.fixture.put("s", "of-\(place.region)", value: place.region)
     }
@@ -37,7 +38,9 @@ struct PromotionTests {
         var generator = SplitMix(seed: seed)
         func deliver() throws {
             let links = [(a, b), (a, c), (b, a), (b, c), (c, a), (c, b)]
-            for _ in 0..<2 { for (one, other) in links.shuffled(using: &generator) { try TestDelivery.all(from: one, to: other) } }
+            for _ in 0..<2 {
+                for (one, other) in links.shuffled(using: &generator) { try TestDelivery.all(from: one, to: other) }
+            }
         }
         _ = try a.fixture.put("s", "late", value: "late")
         let content = try winner.content("s")

@@ -18,7 +18,8 @@ struct RegionFormatTests {
     private static let region = Region(name: "r", clusterID: "c", authorityPEM: "CA", endpoints: [.of("p:1")])
     private static let given = ConfiguredEndpoints(remote: [.of("a:1")], local: [.of("b:2")])
     private static let members = RegionMembers(active: [NodeID(1), NodeID(3)], removedAt: StoreFixture.start)
-    private static let request = ReplicaRequest([.init(region: "r", kmsKeyID: "k"), .init(region: "s")], isForced: true)
+    private static let request = ReplicaRequest(
+        [.init(region: "r", kmsKeyID: "k"), .init(region: "s")], isForced: true)
     private static let home = AccountsHome(region: "r", promotion: 2, followers: ["s"])
     private static let part = AccountPart(
         isFirst: true, isLast: false, rows: [.init(key: [2, 1], content: [3]), .init(key: [2, 2], content: nil)],
@@ -29,21 +30,28 @@ struct RegionFormatTests {
         SecretCopy(account: StoreFixture.account, secret: .of("n"), change: change)
     }
 
-    private static func version(_ id: String, _ kind: ValueKind, _ labels: [StagingLabel], _ value: ReplicaValue?) -> SecretCopy<ReplicaValue>.Version
+    private static func version(_ id: String, _ kind: ValueKind, _ labels: [StagingLabel], _ value: ReplicaValue?)
+        -> SecretCopy<ReplicaValue>.Version
     {
-        SecretCopy<ReplicaValue>.Version(id: VersionID(id), kind: kind, createdAt: StoreFixture.start, labels: labels, value: value)
+        SecretCopy<ReplicaValue>.Version(
+            id: VersionID(id), kind: kind, createdAt: StoreFixture.start, labels: labels, value: value)
     }
 
     private static var versions: [SecretCopy<ReplicaValue>.Version] {
         let value = EncryptedValue(keyReference: "r", wrappedDataKey: [1], ciphertext: [2, 3])
-        return [version("v1", .binary, [.current], ReplicaValue(value: value, fingerprint: .of("f"))), version("v2", .string, [.previous], nil)]
+        return [
+            version("v1", .binary, [.current], ReplicaValue(value: value, fingerprint: .of("f"))),
+            version("v2", .string, [.previous], nil),
+        ]
     }
 
     /// Every command with all optional fields set, then again with none.
     static let commands: [RegionCommand] = [
-        .createToken(key: .of("t"), expiresAt: StoreFixture.start), .pair(region, token: .of("t")), .setPaused(true, region: "r"),
+        .createToken(key: .of("t"), expiresAt: StoreFixture.start), .pair(region, token: .of("t")),
+        .setPaused(true, region: "r"),
         .setEndpoints([.of("a:1")], region: "r"), .setMembers(members, region: "r"), .remove(region: "r"),
-        .createSecret(secret, request), .addReplicas(.of("n"), request), .removeReplicas(.of("n"), regions: ["r", "s"]), .promote(.of("n")),
+        .createSecret(secret, request), .addReplicas(.of("n"), request),
+        .removeReplicas(.of("n"), regions: ["r", "s"]), .promote(.of("n")),
         .beginSession(from: "r"), .changeHistory(of: "r", to: 7),
         .deliver(
             from: "r", session: 8,
@@ -51,34 +59,55 @@ struct RegionFormatTests {
                 copy(
                     .stored(
                         .init(
-                            request: 9, claim: .replace, promotion: 2, siblings: request.targets, kmsKeyID: "k", description: "d", type: "t",
+                            request: 9, claim: .replace, promotion: 2, siblings: request.targets, kmsKeyID: "k",
+                            description: "d", type: "t",
                             tags: [SecretTag(key: TagKey("a"), value: "b")],
-                            policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed), copy(.detached(request: 9)), copy(.wanted),
+                            policy: "{}", versions: versions))), copy(.values(versions)), copy(.removed),
+                copy(.detached(request: 9)), copy(.wanted),
             ]),
-        .settle(region: "r", [settlement(isWhole: true, valuesThrough: 4, .done), settlement(isWhole: false, valuesThrough: nil, .detached)]),
+        .settle(
+            region: "r",
+            [
+                settlement(isWhole: true, valuesThrough: 4, .done),
+                settlement(isWhole: false, valuesThrough: nil, .detached),
+            ]),
         .takeOver(.of("n")), .rejoin(region: "r"), .beginPromotion(from: "r", number: 2),
-        .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replace), .accounts(.leave), .accounts(.announce(home, session: 8)),
+        .accounts(.share(with: "r")), .accounts(.follow("r")), .accounts(.replace), .accounts(.leave),
+        .accounts(.announce(home, session: 8)),
         .accounts(.store(part, from: "r", session: 8)),
         // The same commands without optional fields.
-        .pair(region, token: nil), .pair(region, token: nil, given: given), .pair(region, token: nil, given: ConfiguredEndpoints()),
+        .pair(region, token: nil), .pair(region, token: nil, given: given),
+        .pair(region, token: nil, given: ConfiguredEndpoints()),
         .deliver(
             from: "r", session: 8,
-            [copy(.stored(.init(request: 9, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil, versions: [])))]),
+            [
+                copy(
+                    .stored(
+                        .init(
+                            request: 9, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil,
+                            policy: nil, versions: [])))
+            ]),
     ]
 
     private static func settlement(isWhole: Bool, valuesThrough: UInt64?, _ result: DeliveryResult) -> Settlement {
         Settlement(
             PendingDelivery(
-                number: 2, copy: SecretCopy(account: StoreFixture.account, secret: .of("n"), change: .removed), position: 3, isWhole: isWhole,
+                number: 2, copy: SecretCopy(account: StoreFixture.account, secret: .of("n"), change: .removed),
+                position: 3, isWhole: isWhole,
                 request: 5,
                 valuesThrough: valuesThrough), result)
     }
 
     static let outcomes: [Outcome] =
-        [.session(1, history: 2), .deliveries([.done, .nameTaken, .keyNotFound, .noAccount, .incomplete, .detached, .superseded, .takenOver])]
+        [
+            .session(1, history: 2),
+            .deliveries([.done, .nameTaken, .keyNotFound, .noAccount, .incomplete, .detached, .superseded, .takenOver]),
+        ]
         + [
-            .regionNotFound("r"), .ownRegion, .regionTaken("r"), .tokenUnknown, .tokenExpired, .tokenUsed, .tooManyTokens, .sessionEnded, .isReplica,
-            .notReplica, .isPrimary, .hasReplicas(SecretReference.of("n").arn, regions: ["r"]), .tooManyReplicas, .homeIs("r"),
+            .regionNotFound("r"), .ownRegion, .regionTaken("r"), .tokenUnknown, .tokenExpired, .tokenUsed,
+            .tooManyTokens, .sessionEnded, .isReplica,
+            .notReplica, .isPrimary, .hasReplicas(SecretReference.of("n").arn, regions: ["r"]), .tooManyReplicas,
+            .homeIs("r"),
         ].map { .failed(.region($0)) }
 
     @Test("commands and outcomes round-trip and have a stable encoding")
@@ -99,14 +128,16 @@ struct RegionFormatTests {
         let copy = Self.copy(.values([Self.version("v1", .binary, [.current], value)]))
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 8, [copy])))
         #expect(mutation.command.level == .v0_9)
-        #expect(mutation.encode().suffix(24) == [0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 1, 0x72, 1, 1, 2, 2, 3])
+        #expect(
+            mutation.encode().suffix(24) == [0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 1, 0x72, 1, 1, 2, 2, 3])
         #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
     }
 
     @Test("rows round-trip and have a stable encoding")
     func rows() throws {
         let record = RegionRecord(
-            region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2, theirHistory: 3,
+            region: Self.region, given: Self.given, members: Self.members, isPaused: true, session: 1, history: 2,
+            theirHistory: 3,
             promotion: Promotion(number: 2, at: StoreFixture.start))
         #expect(try RegionRecord(decoding: record.encode().span.bytes) == record)
         #expect(Self.home.encode() == [1, 1, 114, 0, 0, 0, 2, 1, 1, 115, 0])
@@ -115,13 +146,15 @@ struct RegionFormatTests {
         for token in tokens { #expect(try RegionTokenRecord(decoding: token.encode().span.bytes) == token) }
         let key = SecretKey(account: StoreFixture.account, name: SecretReference.of("n").name)
         let deliveries = [DeliveryRow.Kind.changed, .removed, .detached(request: 4), .wanted].map { kind in
-            DeliveryRow(position: 1, since: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix, kind: kind)
+            DeliveryRow(
+                position: 1, since: StoreFixture.start, key: key, suffix: SecretReference.of("n").suffix, kind: kind)
         }
         for row in deliveries { #expect(try DeliveryRow(decoding: row.encode().span.bytes) == row) }
         let origin = SecretReplication.Origin(region: "r", request: 5, promotion: 2, siblings: Self.request.targets)
         let statuses: [SecretReplication.Status] = [.inProgress, .inSync, .failed(.nameTaken)]
         let replicas = statuses.map { status in
-            SecretReplication.Replica(region: "r", kmsKeyID: "k", claim: .replace, request: 6, valuesThrough: 7, status: status)
+            SecretReplication.Replica(
+                region: "r", kmsKeyID: "k", claim: .replace, request: 6, valuesThrough: 7, status: status)
         }
         let rows = [
             SecretReplication.primary(replicas, former: origin), .primary([], former: nil), .replica(origin),
@@ -132,7 +165,9 @@ struct RegionFormatTests {
         }
         for row in rows { #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row) }
         #expect(
-            Self.shortHash([record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() } + rows.map { $0.encode() }) == "6660286c35a6")
+            Self.shortHash(
+                [record.encode()] + tokens.map { $0.encode() } + deliveries.map { $0.encode() }
+                    + rows.map { $0.encode() }) == "6660286c35a6")
     }
 
     @Test("a replica's last-read day has a stable encoding in commands, the queue and the primary's row")
@@ -149,7 +184,9 @@ struct RegionFormatTests {
         #expect(try DeliveryRow(decoding: waiting.encode().span.bytes) == waiting)
         #expect(Array(waiting.encode().suffix(5)) == [6] + dayBytes)
 
-        let replicas = [nil, day].map { SecretReplication.Replica(region: "r", claim: .none, request: 6, status: .inSync, lastAccessedDay: $0) }
+        let replicas = [nil, day].map {
+            SecretReplication.Replica(region: "r", claim: .none, request: 6, status: .inSync, lastAccessedDay: $0)
+        }
         let row = ReplicationRow(key: key, suffix: suffix, replication: .primary(replicas, former: nil))
         #expect(try ReplicationRow(decoding: row.encode().span.bytes) == row)
         let replica: [UInt8] = [1, 114, 0, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 1]
@@ -161,9 +198,12 @@ struct RegionFormatTests {
     func invalidVersions(variant: Int) {
         let a = Self.versions[0]
         let b = Self.versions[1]
-        let versions = [[a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)]][variant]
+        let versions = [
+            [a, a], [a, Self.version("v2", .string, [.current], nil)], [b, Self.version("v3", .string, [], nil)],
+        ][variant]
         let content = SecretCopy<ReplicaValue>.Content(
-            request: 1, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil, versions: versions)
+            request: 1, claim: .none, kmsKeyID: nil, description: nil, type: nil, tags: nil, policy: nil,
+            versions: versions)
         let mutation = Mutation.fixed(.region(.deliver(from: "r", session: 1, [Self.copy(.stored(content))])))
         #expect(throws: DecodingFailure.self) { try Mutation(decoding: mutation.encode().span.bytes) }
     }

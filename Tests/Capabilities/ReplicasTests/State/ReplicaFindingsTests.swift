@@ -24,7 +24,8 @@ struct ReplicaFindingsTests {
     }
 
     private func poll(after seconds: Int64 = 0) throws -> [Finding] {
-        try ReplicaFindings(store: home.store, contacts: RegionContactTracker()).findings(at: home.fixture.now.adding(milliseconds: seconds * 1_000))
+        try ReplicaFindings(store: home.store, contacts: RegionContactTracker()).findings(
+            at: home.fixture.now.adding(milliseconds: seconds * 1_000))
     }
 
     private func readCount() throws -> Int {
@@ -32,7 +33,9 @@ struct ReplicaFindingsTests {
             + home.store.withIndex(DeliveryGroup.self) { index, _ in index.readCount }
     }
 
-    @Test(arguments: [30, 300]) func `a poll reads no rows of unchanged replicas, even while all are pending`(count: Int) throws {
+    @Test(arguments: [30, 300]) func `a poll reads no rows of unchanged replicas, even while all are pending`(
+        count: Int
+    ) throws {
         for number in 0..<count { try replicate("s\(number)") }
         // Each change advanced the fixture's clock by one second.
         #expect(try poll(after: -Int64(count)).isEmpty)
@@ -53,6 +56,8 @@ struct ReplicaFindingsTests {
         }
         try TestDelivery.all(from: home, to: away)
         let findings = try poll()
-        #expect(findings.allSatisfy { $0.code == "replica-failed" } && findings.map(\.count) == Array(repeating: 1, count: Finding.listedMax) + [5])
+        #expect(
+            findings.allSatisfy { $0.code == "replica-failed" }
+                && findings.map(\.count) == Array(repeating: 1, count: Finding.listedMax) + [5])
     }
 }

@@ -27,7 +27,9 @@ struct ReplicaGuardTests {
 
     private func overwrite() throws {
         try away.create("s", "theirs", suffix: "TheiRs")
-        for id in ["v2", "v3"] { try away.fixture.apply(.putSecretValue(PutSecretValue(secret: Self.theirs, version: .of(id, id, in: "s")))) }
+        for id in ["v2", "v3"] {
+            try away.fixture.apply(.putSecretValue(PutSecretValue(secret: Self.theirs, version: .of(id, id, in: "s"))))
+        }
         try home.create("s", "ours", replicas: ReplicaRequest([.init(region: "away")], isForced: true))
         try TestDelivery.all(from: home, to: away)
     }
@@ -75,11 +77,15 @@ struct ReplicaGuardTests {
         pending.allowOverwrite(of: occupants[0])
         if isChanged { try away.fixture.apply(.putResourcePolicy(Self.theirs, policy: "{}")) }
         let copy = pending.copy.mapValues { _, value in ReplicaValue(value: value, fingerprint: .of("f")) }
-        #expect(try away.apply(.deliver(from: "home", session: delivery.session, [copy])) == .deliveries([isChanged ? .incomplete : .done]))
+        #expect(
+            try away.apply(.deliver(from: "home", session: delivery.session, [copy]))
+                == .deliveries([isChanged ? .incomplete : .done]))
         #expect(try away.content("s")?.suffix == (isChanged ? "TheiRs" : "AbC123"))
     }
 
-    private func versions(in place: RegionFixture) throws -> Set<String> { Set(try place.fixture.record("s")?.versions.map(\.id.rawValue) ?? []) }
+    private func versions(in place: RegionFixture) throws -> Set<String> {
+        Set(try place.fixture.record("s")?.versions.map(\.id.rawValue) ?? [])
+    }
 
     private func takeOver() throws {
         try TestDelivery.all(from: home, to: away)
@@ -92,7 +98,9 @@ struct ReplicaGuardTests {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
         for number in 2...StateLimits.versionsPerSecretMax { _ = try home.fixture.put("s", "v\(number)") }
         try takeOver()
-        for number in 1...StateLimits.labelsPerSecretMax { _ = try away.fixture.put("s", "new\(number)", stages: ["L\(number)"]) }
+        for number in 1...StateLimits.labelsPerSecretMax {
+            _ = try away.fixture.put("s", "new\(number)", stages: ["L\(number)"])
+        }
         let before = try versions(in: home)
         let plan = try home.store.rejoinPlan("away", keepingHistory: true)
         #expect(try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: true)) == .done)
@@ -110,7 +118,9 @@ struct ReplicaGuardTests {
         try home.create("s", "one", replicas: ReplicaRequest([.init(region: "away")]))
         let plan = try home.store.rejoinPlan("away", keepingHistory: false)
         try takeOver()
-        #expect(try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: false)) == .failed(.accessChanged))
+        #expect(
+            try home.apply(.rejoinAsPlanned(region: "away", plan: plan.digest, keepsHistory: false))
+                == .failed(.accessChanged))
         #expect(try home.replication("s")?.successor?.region == "away")
     }
 
@@ -170,7 +180,9 @@ struct ReplicaGuardFormatTests {
         let digestBytes = Self.bytes { $0.write(digest) }
         let secretBytes = Self.bytes { $0.write(secret) }
         let account = Self.bytes { $0.write(StoreFixture.account) }
-        try expect(.rejoinAsPlanned(region: "r", plan: digest, keepsHistory: true), endsWith: [[31, 1, 114], digestBytes, [1]])
+        try expect(
+            .rejoinAsPlanned(region: "r", plan: digest, keepsHistory: true),
+            endsWith: [[31, 1, 114], digestBytes, [1]])
         try expect(.restoreReplaced(secret), endsWith: [[32], secretBytes])
         try expect(.setLevel(.v0_9, region: "r"), endsWith: [[45, 0, 8, 1, 114]])
         let row = Self.bytes { RegionLevel(level: .v0_9).encode(to: &$0) }
@@ -178,7 +190,9 @@ struct ReplicaGuardFormatTests {
         #expect(RegionLevel.key(of: "r").array == [18, 1, 114])
         let decoded = try RegionLevel(decoding: row.span.bytes)
         #expect(decoded.level == .v0_9)
-        try expect(.settleAccounts(region: "r", [Self.waiting]), endsWith: [[33, 1, 114, 1], account, Self.uint64Bytes(3), Self.uint64Bytes(5)])
+        try expect(
+            .settleAccounts(region: "r", [Self.waiting]),
+            endsWith: [[33, 1, 114, 1], account, Self.uint64Bytes(3), Self.uint64Bytes(5)])
 
         var request = ReplicaRequest([.init(region: "r")], isForced: true)
         request.requester = [7]
@@ -187,16 +201,21 @@ struct ReplicaGuardFormatTests {
         func deliver(_ change: SecretCopy<ReplicaValue>.Change) -> RegionCommand {
             .deliver(from: "r", session: 8, [SecretCopy(account: StoreFixture.account, secret: secret, change: change)])
         }
-        try expect(deliver(.protection(CopiedProtection(type: "t", tags: [], policy: "p"))), endsWith: [[8, 1, 1, 116, 1, 0, 1, 1, 112]])
+        try expect(
+            deliver(.protection(CopiedProtection(type: "t", tags: [], policy: "p"))),
+            endsWith: [[8, 1, 1, 116, 1, 0, 1, 1, 112]])
         let content = SecretCopy<ReplicaValue>.Content(request: 9, claim: .replace, versions: [], replaces: digest)
-        try expect(deliver(.stored(content)), endsWith: [[7], Self.uint64Bytes(9), [1], [UInt8](repeating: 0, count: 12), digestBytes])
+        try expect(
+            deliver(.stored(content)),
+            endsWith: [[7], Self.uint64Bytes(9), [1], [UInt8](repeating: 0, count: 12), digestBytes])
     }
 
     @Test("rows")
     func rows() throws {
         let secret = SecretReference.of("n")
         let key = SecretKey(account: StoreFixture.account, name: secret.name)
-        let replica = SecretReplication.Replica(region: "r", claim: .takeOver, request: 6, status: .failed(.overwriteDenied), requester: [7])
+        let replica = SecretReplication.Replica(
+            region: "r", claim: .takeOver, request: 6, status: .failed(.overwriteDenied), requester: [7])
         let origin = SecretReplication.Origin(region: "r", request: 6, historyThrough: 9)
         let cases: [(SecretReplication, [[UInt8]])] = [
             (.primary([replica], former: nil), [[1, 1, 1, 114, 0, 0x82, 1, 7], Self.uint64Bytes(6), [0, 13, 0]]),
@@ -210,13 +229,18 @@ struct ReplicaGuardFormatTests {
         }
 
         let record = SecretRecord(
-            number: 2, account: key.account, name: key.name, suffix: secret.suffix, createdAt: Self.time, changedAt: Self.time, versions: [])
+            number: 2, account: key.account, name: key.name, suffix: secret.suffix, createdAt: Self.time,
+            changedAt: Self.time, versions: [])
         let replaced = ReplacedSecret(record: record, policy: "p", region: "r", replacedAt: Self.time)
         let replacedBytes = Self.bytes { replaced.encode(to: &$0) }
-        let replacedParts: [[UInt8]] = [[1, 1, 114], Self.uint64Bytes(5), [1, 1, 112], Self.bytes { record.encode(to: &$0) }]
+        let replacedParts: [[UInt8]] = [
+            [1, 1, 114], Self.uint64Bytes(5), [1, 1, 112], Self.bytes { record.encode(to: &$0) },
+        ]
         #expect(replacedBytes == Array(replacedParts.joined()))
         #expect(try ReplacedSecret(decoding: replacedBytes.span.bytes) == replaced)
-        let waitingParts: [[UInt8]] = [[1], Self.bytes { $0.write(key.account) }, Self.uint64Bytes(3), Self.uint64Bytes(5)]
+        let waitingParts: [[UInt8]] = [
+            [1], Self.bytes { $0.write(key.account) }, Self.uint64Bytes(3), Self.uint64Bytes(5),
+        ]
         let waitingBytes = Self.bytes { Self.waiting.encode(to: &$0) }
         #expect(waitingBytes == Array(waitingParts.joined()))
     }
@@ -231,6 +255,8 @@ struct ReplicaGuardFormatTests {
         let answer = try place.store.occupants(query.bytes, for: "other")
         #expect(answer == Array(parts.joined()))
         let none: [UInt8] = [0]
-        #expect(throws: DecodingFailure.self) { try OccupantsQuery.decodeResponse(none.span.bytes, to: keys, in: place.store.scope) }
+        #expect(throws: DecodingFailure.self) {
+            try OccupantsQuery.decodeResponse(none.span.bytes, to: keys, in: place.store.scope)
+        }
     }
 }

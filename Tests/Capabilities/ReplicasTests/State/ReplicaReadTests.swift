@@ -52,7 +52,8 @@ struct ReplicaReadTests {
     func bounds() throws {
         let session = try TestDelivery(from: away, to: home).session
         for day in [tomorrow, today, StoreFixture.start.adding(days: 2).day, UTCDay(daysSince1970: .max)] {
-            let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s"), change: .read(day))
+            let readReport = SecretCopy<ReplicaValue>(
+                account: StoreFixture.account, secret: .of("s"), change: .read(day))
             try home.apply(.deliver(from: away.region, session: session, [readReport]))
             #expect(try days == [tomorrow])
         }
@@ -104,9 +105,11 @@ struct ReplicaReadTests {
         let third = try RegionFixture("ap-south-1")
         try home.pair(with: third)
         for (sender, suffix) in [(third, "AbC123"), (away, "XyZ789")] {
-            let readReport = SecretCopy<ReplicaValue>(account: StoreFixture.account, secret: .of("s", suffix: suffix), change: .read(today))
+            let readReport = SecretCopy<ReplicaValue>(
+                account: StoreFixture.account, secret: .of("s", suffix: suffix), change: .read(today))
             let session = try TestDelivery(from: sender, to: home).session
-            #expect(try home.apply(.deliver(from: sender.region, session: session, [readReport])) == .deliveries([.done]))
+            #expect(
+                try home.apply(.deliver(from: sender.region, session: session, [readReport])) == .deliveries([.done]))
         }
         #expect(try days == [nil])
     }

@@ -29,7 +29,8 @@ struct ReplicaTests {
         #expect(try away.content("s") == home.content("s"))
         #expect(try away.replication("s")?.primaryRegion == home.region)
         let record = try #require(try away.fixture.record("s"))
-        #expect(away.store.arn(of: record).description == "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-AbC123")
+        #expect(
+            away.store.arn(of: record).description == "arn:aws:secretsmanager:us-east-1:123456789012:secret:s-AbC123")
 
         _ = try home.fixture.put("s", "v2", value: "two")
         try home.fixture.apply(.tagResource(.of("s"), [SecretTag(key: TagKey("a"), value: "b")]))
@@ -51,13 +52,17 @@ struct ReplicaTests {
     func severalRegions() throws {
         let third = try RegionFixture("ap-south-1")
         try home.pair(with: third)
-        try home.create("s", "one", replicas: ReplicaRequest([.init(region: third.region), .init(region: away.region)]))
-        #expect(try home.replication("s")?.replicas.map(\.region) == [third.region, away.region], "in the order in which they were asked for")
+        try home.create(
+            "s", "one", replicas: ReplicaRequest([.init(region: third.region), .init(region: away.region)]))
+        #expect(
+            try home.replication("s")?.replicas.map(\.region) == [third.region, away.region],
+            "in the order in which they were asked for")
         try TestDelivery.all(from: home, to: away)
         _ = try home.fixture.put("s", "v2", value: "two")
         try TestDelivery.all(from: home, to: third)
         #expect(try home.status("s", in: third.region) == .inSync && third.content("s") == home.content("s"))
-        #expect(try home.store.backlog(of: away.region).count == 1 && away.fixture.labels("s") == ["v1": ["AWSCURRENT"]])
+        #expect(
+            try home.store.backlog(of: away.region).count == 1 && away.fixture.labels("s") == ["v1": ["AWSCURRENT"]])
         try home.apply(.removeReplicas(.of("s"), regions: [third.region]))
         for place in [third, away] { try TestDelivery.all(from: home, to: place) }
         #expect(try third.fixture.record("s") == nil && away.content("s") == home.content("s"))
@@ -85,12 +90,18 @@ struct ReplicaTests {
         let refused: [Command] = [
             .putSecretValue(PutSecretValue(secret: .of("s"), version: .of("v2", "v", in: "s"))),
             .updateSecret(UpdateSecret(secret: .of("s"), description: "d")),
-            .updateSecretVersionStage(UpdateSecretVersionStage(secret: .of("s"), stage: StagingLabel("X"), moveTo: VersionID("v1"))),
-            .tagResource(.of("s"), []), .untagResource(.of("s"), []), .putResourcePolicy(.of("s"), policy: "{}"), .deleteResourcePolicy(.of("s")),
-            .deleteSecret(.of("s"), .immediately), .deleteSecret(.of("s"), .afterWindow(days: 7)), .restoreSecret(.of("s")),
-            .region(.addReplicas(.of("s"), ReplicaRequest([.init(region: home.region)]))), .region(.removeReplicas(.of("s"), regions: [home.region])),
+            .updateSecretVersionStage(
+                UpdateSecretVersionStage(secret: .of("s"), stage: StagingLabel("X"), moveTo: VersionID("v1"))),
+            .tagResource(.of("s"), []), .untagResource(.of("s"), []), .putResourcePolicy(.of("s"), policy: "{}"),
+            .deleteResourcePolicy(.of("s")),
+            .deleteSecret(.of("s"), .immediately), .deleteSecret(.of("s"), .afterWindow(days: 7)),
+            .restoreSecret(.of("s")),
+            .region(.addReplicas(.of("s"), ReplicaRequest([.init(region: home.region)]))),
+            .region(.removeReplicas(.of("s"), regions: [home.region])),
         ]
-        for command in refused { #expect(try away.fixture.apply(command) == .failed(.region(.isReplica)), "\(command)") }
+        for command in refused {
+            #expect(try away.fixture.apply(command) == .failed(.region(.isReplica)), "\(command)")
+        }
         #expect(try away.content("s") == content)
         // Reads still record their access day.
         let day = StoreFixture.start.day
@@ -114,7 +125,8 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         try TestDelivery.all(from: away, to: home)
         #expect(try home.replication("s") == .primary([], former: nil) && away.replication("s")?.primaryRegion == nil)
-        #expect(try home.fixture.labels("s")["v3"] == ["AWSCURRENT"] && away.fixture.labels("s")["v2"] == ["AWSCURRENT"])
+        #expect(
+            try home.fixture.labels("s")["v3"] == ["AWSCURRENT"] && away.fixture.labels("s")["v2"] == ["AWSCURRENT"])
         #expect(try home.store.backlog(of: away.region).count == 0 && away.store.backlog(of: home.region).count == 0)
         for place in [home, away] {
             guard case .deletion = try place.fixture.apply(.deleteSecret(.of("s"), .immediately)).secretAnswer else {
@@ -135,14 +147,17 @@ struct ReplicaTests {
         _ = try away.fixture.put("s", "v2", value: "away")
         try home.apply(.addReplicas(.of("s"), ReplicaRequest(toAway.targets, isForced: true)))
         try TestDelivery.all(from: home, to: away)
-        #expect(try away.content("s")?.versions["v2"]?.value == "away" && home.replication("s")?.replicas.isEmpty == true)
+        #expect(
+            try away.content("s")?.versions["v2"]?.value == "away" && home.replication("s")?.replicas.isEmpty == true)
     }
 
     @Test("a promoted and deleted replica does not reappear as an orphan")
     func promotionAndDeletion() throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
-        #expect(try away.apply(.promote(.of("s"))).failure == nil && away.fixture.apply(.deleteSecret(.of("s"), .immediately)).failure == nil)
+        #expect(
+            try away.apply(.promote(.of("s"))).failure == nil
+                && away.fixture.apply(.deleteSecret(.of("s"), .immediately)).failure == nil)
         _ = try home.fixture.put("s", "v2")
         // The former primary's change recreates the replica before it learns of the promotion.
         try TestDelivery.all(from: home, to: away)
@@ -208,7 +223,10 @@ struct ReplicaTests {
     func nameTakenByParts() throws {
         try away.create("s", "theirs", suffix: "TheiRs")
         try home.create("s", "ours")
-        for number in 2...6 { _ = try home.fixture.put("s", "v\(number)", value: String(repeating: "x", count: 60_000), stages: ["L\(number)"]) }
+        for number in 2...6 {
+            _ = try home.fixture.put(
+                "s", "v\(number)", value: String(repeating: "x", count: 60_000), stages: ["L\(number)"])
+        }
         try home.apply(.addReplicas(.of("s"), toAway))
         #expect(try TestDelivery.all(from: home, to: away) == 1)
         #expect(try home.status("s", in: away.region) == .failed(.nameTaken) && away.content("s")?.suffix == "TheiRs")
@@ -228,7 +246,9 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         let record = try #require(try home.store.record(at: .of("t", account: StoreFixture.otherAccount)))
         #expect(record.replication?.replicas.map(\.status) == [.failed(.noAccount)])
-        #expect(try home.create("u", "v", replicas: ReplicaRequest([.init(region: "ap-south-1")])) == .failed(.region(.regionNotFound("ap-south-1"))))
+        #expect(
+            try home.create("u", "v", replicas: ReplicaRequest([.init(region: "ap-south-1")]))
+                == .failed(.region(.regionNotFound("ap-south-1"))))
         #expect(try home.fixture.record("u") == nil)
     }
 
@@ -238,7 +258,9 @@ struct ReplicaTests {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
         let before = try away.content("s")
-        for number in 2...9 { _ = try home.fixture.put("s", "v\(number)", value: "\(number)\(long)", stages: ["L\(number)"]) }
+        for number in 2...9 {
+            _ = try home.fixture.put("s", "v\(number)", value: "\(number)\(long)", stages: ["L\(number)"])
+        }
         var delivery = try TestDelivery(from: home, to: away)
         var count = 0
         while let batch = try delivery.next() {
@@ -259,7 +281,9 @@ struct ReplicaTests {
         var again = try TestDelivery(from: home, to: away)
         let first = try #require(try again.next())
         try again.settle(first, try away.apply(first.command))
-        #expect(try away.fixture.labels("s").values.contains(["AWSCURRENT"]), "the current value is there before the others")
+        #expect(
+            try away.fixture.labels("s").values.contains(["AWSCURRENT"]), "the current value is there before the others"
+        )
         #expect(try TestDelivery.all(from: home, to: away) ?? 0 > 2)
         #expect(try away.content("s") == home.content("s") && home.status("s", in: away.region) == .inSync)
     }
@@ -273,7 +297,8 @@ struct ReplicaTests {
             // A restored cluster cannot know what it sent after the backup.
             _ = try home.fixture.createCluster()
             #expect(try home.fixture.cluster(.refound(by: .newcomer(.of("new")))).failure == nil)
-            #expect(try home.store.region(away.region)?.isPaused == true, "its secrets may be older than their replicas")
+            #expect(
+                try home.store.region(away.region)?.isPaused == true, "its secrets may be older than their replicas")
             #expect(try TestDelivery.all(from: home, to: away) == 0)
             try home.apply(.setPaused(false, region: away.region))
             #expect(try TestDelivery.all(from: home, to: away) == 1)
@@ -282,7 +307,9 @@ struct ReplicaTests {
         let new = try RegionFixture(away.region)
         _ = try new.apply(.pair(home.regionInfo, token: nil))
         #expect(try TestDelivery.all(from: home, to: new) ?? 0 > 0)
-        for name in ["s", "t"] { #expect(try new.content(name) == home.content(name) && home.status(name, in: away.region) == .inSync) }
+        for name in ["s", "t"] {
+            #expect(try new.content(name) == home.content(name) && home.status(name, in: away.region) == .inSync)
+        }
     }
 
     @Test("deliveries from an earlier session are refused")
@@ -301,14 +328,17 @@ struct ReplicaTests {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
         _ = try home.fixture.put("s", "v2")
-        #expect(try home.apply(.remove(region: away.region)) == .done && away.apply(.remove(region: home.region)) == .done)
+        #expect(
+            try home.apply(.remove(region: away.region)) == .done && away.apply(.remove(region: home.region)) == .done)
         #expect(try home.replication("s")?.replicas.isEmpty == true && home.fixture.rowCount("deliveries") == 0)
         #expect(try away.fixture.put("s", "v3") == .failed(.region(.isReplica)))
         #expect(try away.apply(.promote(.of("s"))).failure == nil)
         #expect(try away.fixture.put("s", "v3").failure == nil && away.fixture.rowCount("deliveries") == 0)
     }
 
-    @Test("a lost region is read-only when it returns, and follows once its operator rejoins it", arguments: [false, true])
+    @Test(
+        "a lost region is read-only when it returns, and follows once its operator rejoins it",
+        arguments: [false, true])
     func takeover(formerSendsFirst: Bool) throws {
         try home.create("s", "one", replicas: toAway)
         try TestDelivery.all(from: home, to: away)
@@ -319,7 +349,9 @@ struct ReplicaTests {
 
         if formerSendsFirst { try TestDelivery.all(from: home, to: away) }
         try TestDelivery.all(from: away, to: home)
-        #expect(try home.replication("s")?.primaryRegion == away.region && away.status("s", in: home.region) == .failed(.superseded))
+        #expect(
+            try home.replication("s")?.primaryRegion == away.region
+                && away.status("s", in: home.region) == .failed(.superseded))
         #expect(try home.fixture.put("s", "v4") == .failed(.region(.isReplica)))
         #expect(try home.content("s")?.versions["v2"]?.value == "never arrived")
         let lost = try home.store.rejoinPlan(away.region, keepingHistory: true).secrets
@@ -338,7 +370,9 @@ struct ReplicaTests {
         // Fails back to the original region.
         #expect(try home.apply(.takeOver(.of("s"))).failure == nil)
         try TestDelivery.all(from: home, to: away)
-        #expect(try away.replication("s")?.primaryRegion == home.region && away.fixture.put("s", "v6") == .failed(.region(.isReplica)))
+        #expect(
+            try away.replication("s")?.primaryRegion == home.region
+                && away.fixture.put("s", "v6") == .failed(.region(.isReplica)))
     }
 
     @Test("a former primary can be kept as a standalone secret")
@@ -347,10 +381,14 @@ struct ReplicaTests {
         try TestDelivery.all(from: home, to: away)
         _ = try away.apply(.takeOver(.of("s")))
         try TestDelivery.all(from: away, to: home)
-        #expect(try home.apply(.promote(.of("s"))).failure == nil && home.fixture.put("s", "v2", value: "ours").failure == nil)
+        #expect(
+            try home.apply(.promote(.of("s"))).failure == nil
+                && home.fixture.put("s", "v2", value: "ours").failure == nil)
         _ = try away.fixture.put("s", "v3", value: "theirs")
         try TestDelivery.all(from: away, to: home)
-        #expect(try home.fixture.labels("s")["v2"] == ["AWSCURRENT"] && away.status("s", in: home.region) == .failed(.nameTaken))
+        #expect(
+            try home.fixture.labels("s")["v2"] == ["AWSCURRENT"]
+                && away.status("s", in: home.region) == .failed(.nameTaken))
 
         // The region that took over learns of the promotion, and does not reclaim the secret when it is replicated
         // there.

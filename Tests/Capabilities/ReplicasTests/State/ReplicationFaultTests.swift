@@ -55,7 +55,10 @@ private struct FaultSimulation {
         let version = NewVersion.of("v\(count)", "value \(count)", in: name)
         let command: Command =
             switch Int.random(in: 0..<24, using: &generator) {
-            case 0..<7: .putSecretValue(PutSecretValue(secret: secret, version: version, stages: generator.chance(30) ? [StagingLabel("X")] : nil))
+            case 0..<7:
+                .putSecretValue(
+                    PutSecretValue(
+                        secret: secret, version: version, stages: generator.chance(30) ? [StagingLabel("X")] : nil))
             case 7: .updateSecret(UpdateSecret(secret: secret, description: "\(count)"))
             case 8: .tagResource(secret, [SecretTag(key: TagKey("k\(count % 3)"), value: "\(count)")])
             case 9: .putResourcePolicy(secret, policy: "{\"\(count)\":1}")
@@ -66,14 +69,19 @@ private struct FaultSimulation {
             case 17: .region(.promote(secret))
             case 18: .region(.takeOver(secret))
             case 19: .region(.rejoin(region: other))
-            default: .updateSecretVersionStage(UpdateSecretVersionStage(secret: secret, stage: StagingLabel("X"), moveTo: VersionID("v\(count - 1)")))
+            default:
+                .updateSecretVersionStage(
+                    UpdateSecretVersionStage(
+                        secret: secret, stage: StagingLabel("X"), moveTo: VersionID("v\(count - 1)")))
             }
         try place.fixture.apply(command)
     }
 
     private mutating func recordHistory(_ place: RegionFixture) throws {
         for name in Self.names {
-            guard let content = try place.content(name), try place.replication(name)?.primaryRegion == nil else { continue }
+            guard let content = try place.content(name), try place.replication(name)?.primaryRegion == nil else {
+                continue
+            }
             let key = place.region + content.suffix
             if history[key]?.last != content { history[key, default: []].append(content) }
         }
@@ -89,7 +97,9 @@ private struct FaultSimulation {
             #expect(try clusters[receiver].apply(command) == .failed(.region(.sessionEnded)))
         }
         // Simulates an occasional broken link or leader change.
-        if deliveries[sender] == nil || generator.chance(10) { deliveries[sender] = try TestDelivery(from: home, to: away) }
+        if deliveries[sender] == nil || generator.chance(10) {
+            deliveries[sender] = try TestDelivery(from: home, to: away)
+        }
         guard let batch = try deliveries[sender]?.next() else { return }
         switch Int.random(in: 0..<10, using: &generator) {
         case 0: deliveries[sender] = nil
@@ -114,7 +124,8 @@ private struct FaultSimulation {
     private mutating func checkReplicas(at away: RegionFixture, from home: RegionFixture) throws {
         for name in Self.names {
             // A former primary keeps its own content until it receives its successor's.
-            guard case .replica(let origin)? = try away.replication(name), origin.region == home.region, origin.request != 0,
+            guard case .replica(let origin)? = try away.replication(name), origin.region == home.region,
+                origin.request != 0,
                 let content = try away.content(name)
             else { continue }
             let key = home.region + content.suffix
@@ -130,26 +141,35 @@ private struct FaultSimulation {
     /// status.
     mutating func checkConvergence() throws {
         #expect(!replicaPositions.isEmpty, "replicas were there to be looked at")
-        for _ in 0..<3 { for place in 0...1 { #expect(try TestDelivery.all(from: clusters[place], to: clusters[1 - place]) != nil) } }
+        for _ in 0..<3 {
+            for place in 0...1 { #expect(try TestDelivery.all(from: clusters[place], to: clusters[1 - place]) != nil) }
+        }
         for place in clusters {
             guard let other = clusters.first(where: { $0.region != place.region }) else { continue }
             #expect(try place.fixture.rowCount("deliveries") == 0)
             let node = try StoreFixture(keyring: place.store.keyring, scope: place.store.scope)
             for mutation in place.fixture.log { try node.apply(mutation) }
-            #expect(try node.store.committedStateHash() == place.store.committedStateHash(), "every node comes to the same bytes")
+            #expect(
+                try node.store.committedStateHash() == place.store.committedStateHash(),
+                "every node comes to the same bytes")
             for name in Self.names {
                 switch try place.replication(name) {
                 case nil: break
-                case .replica: #expect(try other.status(name, in: place.region) == .inSync, "no replica is left without its primary")
+                case .replica:
+                    #expect(
+                        try other.status(name, in: place.region) == .inSync, "no replica is left without its primary")
                 case .superseded: #expect(try other.status(name, in: place.region) == .failed(.superseded))
                 case .primary(let replicas, _)?:
                     guard let replica = replicas.first else { break }
                     if replica.status == .inSync {
-                        #expect(try other.replication(name)?.primaryRegion == place.region && other.content(name) == place.content(name))
+                        #expect(
+                            try other.replication(name)?.primaryRegion == place.region
+                                && other.content(name) == place.content(name))
                     } else if replica.status == .failed(.superseded) {
                         #expect(try other.replication(name)?.successor?.region == place.region)
                     } else {
-                        #expect(try replica.status == .failed(.nameTaken) && other.replication(name)?.primaryRegion == nil)
+                        #expect(
+                            try replica.status == .failed(.nameTaken) && other.replication(name)?.primaryRegion == nil)
                     }
                 }
             }

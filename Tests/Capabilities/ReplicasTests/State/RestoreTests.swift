@@ -23,7 +23,9 @@ struct RegionRestoreTests {
     }
 
     private func comparisons() throws -> [DeliveryResult] {
-        try home.store.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map { try away.store.compare($0, from: "home") }
+        try home.store.pendingDeliveries(to: "away", after: 0).compactMap { CopyDigest($0) }.map {
+            try away.store.compare($0, from: "home")
+        }
     }
 
     @Test("a digest shows whether a replica matches its primary")
@@ -62,7 +64,8 @@ struct RegionRestoreTests {
         let expected: [UInt8] = [1] + name + digest.digest.bytes
         #expect(CopyDigest.encode([digest]).withUnsafeBytes { $0.elementsEqual(expected) })
         let row = DeliveryRow(
-            position: 1, since: StoreFixture.start, key: SecretKey(account: account, name: secret.name), suffix: secret.suffix,
+            position: 1, since: StoreFixture.start, key: SecretKey(account: account, name: secret.name),
+            suffix: secret.suffix,
             kind: .behind(valuesThrough: 7))
         #expect(Array(row.encode().dropFirst(17)) == name + [5, 0, 0, 0, 0, 0, 0, 0, 7])
     }

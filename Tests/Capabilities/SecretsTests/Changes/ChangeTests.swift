@@ -17,8 +17,12 @@ struct ChangeTests {
     }
 
     /// Returns the names of changed secrets. Deleted secrets are prefixed with a minus sign.
-    private func names(_ watched: WatchedSecrets, after position: UInt64, limit: Int = 100) throws -> (names: [String], through: UInt64)? {
-        guard case .found(let found, let through) = try fixture.store.changes(of: watched, after: position, through: fixture.index, limit: limit)
+    private func names(_ watched: WatchedSecrets, after position: UInt64, limit: Int = 100) throws -> (
+        names: [String], through: UInt64
+    )? {
+        guard
+            case .found(let found, let through) = try fixture.store.changes(
+                of: watched, after: position, through: fixture.index, limit: limit)
         else { return nil }
         return (found.map { ($0.isDeleted ? "-" : "") + $0.arn.name.rawValue }, through)
     }
@@ -36,14 +40,17 @@ struct ChangeTests {
         try fixture.apply(.createSecret(CreateSecret(secret: .of("a/2", suffix: "Other1"))))
         _ = try fixture.put("b", "v2")
         _ = try fixture.put("a/3", "v3")
-        try fixture.apply(.recordAccess([AccessMark(secret: .of("a/4"), version: VersionID("v1"))], day: fixture.now.day))
+        try fixture.apply(
+            .recordAccess([AccessMark(secret: .of("a/4"), version: VersionID("v1"))], day: fixture.now.day))
         let folder = watched([.of("a/1")], prefixes: ["a/", "a/3"])
         #expect(try names(folder, after: start)?.names == ["a/1", "-a/2", "a/2", "a/3"])
         let page = try #require(try names(folder, after: start, limit: 2))
         #expect(try page.names == ["a/1", "-a/2"] && names(folder, after: page.through)?.names == ["a/2", "a/3"])
         let whole = SecretAddress(key: SecretAddress.of("a/2").key, suffix: SecretReference.of("a/2").suffix)
         #expect(try names(watched([whole], prefixes: []), after: start)?.names == ["-a/2"])
-        #expect(try fixture.store.changes(of: folder, after: start, through: fixture.index, limit: 100, costMax: 10) == .tooCostly)
+        #expect(
+            try fixture.store.changes(of: folder, after: start, through: fixture.index, limit: 100, costMax: 10)
+                == .tooCostly)
     }
 
     @Test("later catch-up pages need no scan, and return each secret once at its last change")
@@ -53,7 +60,8 @@ struct ChangeTests {
         _ = try fixture.put("s2", "v2")
         try remove("s3")
         // This budget covers two changes, but not a scan.
-        let page = try fixture.store.changes(of: watched(), after: position, through: fixture.index, limit: 2, costMax: 150)
+        let page = try fixture.store.changes(
+            of: watched(), after: position, through: fixture.index, limit: 2, costMax: 150)
         #expect(page != .tooCostly)
         while position < fixture.index {
             let page = try #require(try names(watched(), after: position, limit: 2))
@@ -68,7 +76,10 @@ struct ChangeTests {
         for name in ["pay/a", "shop/a", "shop/b"] { _ = try fixture.create(name) }
         try fixture.apply(.putResourcePolicy(.of("shop/b"), policy: "{}"))
         let reach: Set = [Array("secret:pay/".utf8)]
-        guard case .found(let found, _) = try fixture.store.changes(of: watched(), after: 0, through: fixture.index, limit: 9, reach: reach) else {
+        guard
+            case .found(let found, _) = try fixture.store.changes(
+                of: watched(), after: 0, through: fixture.index, limit: 9, reach: reach)
+        else {
             throw StoreError.corrupted(table: "secrets")
         }
         #expect(found.map(\.arn.name.rawValue) == ["pay/a", "shop/b"])
@@ -78,10 +89,13 @@ struct ChangeTests {
     func longNames() throws {
         let start = String(repeating: "x", count: 500)
         for end in ["a1", "b1", "c1"] { _ = try fixture.create(start + end) }
-        #expect(try names(watched(prefixes: [start + "a", start + "c"]), after: 0)?.names == [start + "a1", start + "c1"])
+        #expect(
+            try names(watched(prefixes: [start + "a", start + "c"]), after: 0)?.names == [start + "a1", start + "c1"])
     }
 
-    @Test("changes are tracked only once the state is upgraded, even for older mutations", arguments: [FeatureLevel.v0_8, .v0_9])
+    @Test(
+        "changes are tracked only once the state is upgraded, even for older mutations",
+        arguments: [FeatureLevel.v0_8, .v0_9])
     func levels(layout: FeatureLevel) throws {
         let fixture = try StoreFixture(layout: layout)
         fixture.level = .v0_8
@@ -124,7 +138,8 @@ struct ChangeTests {
 
     @Test("rows have a stable encoding")
     func bytes() throws {
-        var record = SecretRecord(number: 1, SecretAddress.of("s").key, suffix: SecretReference.of("s").suffix, at: StoreFixture.start)
+        var record = SecretRecord(
+            number: 1, SecretAddress.of("s").key, suffix: SecretReference.of("s").suffix, at: StoreFixture.start)
         let before = record.encode()
         record.changeIndex = 0x0102
         let after = record.encode()
@@ -138,7 +153,9 @@ struct ChangeTests {
         let arn = SecretReference.of("s").arn
         let removed = ChangedSecret(
             index: 5, changedAt: Timestamp(millisecondsSince1970: 6), isDeleted: true,
-            protection: SecretProtection(arn: arn, primaryRegion: "r", type: nil, tags: [], policy: "p", rotationFunction: nil), defaultKeyName: "k",
+            protection: SecretProtection(
+                arn: arn, primaryRegion: "r", type: nil, tags: [], policy: "p", rotationFunction: nil),
+            defaultKeyName: "k",
             versions: [ChangedSecret.Version(id: VersionID("v"), labels: [StagingLabel("L")], keyReference: "x")])
         var written: [UInt8] = []
         var expected: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 6]

@@ -18,7 +18,10 @@ struct ExpiryStateTests {
     private func creation(_ name: String, from start: Int? = nil, to end: Int, tag: String? = nil) -> Command {
         var version = NewVersion.of("v1", "v", in: name)
         version.expiry = Expiry(from: start.map(day), to: day(end))
-        return .createSecret(CreateSecret(secret: .of(name), tags: tag.map { [SecretTag(key: ExpiryTag.key, value: $0)] } ?? [], version: version))
+        return .createSecret(
+            CreateSecret(
+                secret: .of(name), tags: tag.map { [SecretTag(key: ExpiryTag.key, value: $0)] } ?? [], version: version)
+        )
     }
 
     /// Returns each finding's code with its secret's name, or with its count for a summary finding.
@@ -58,7 +61,9 @@ struct ExpiryStateTests {
 
     @Test("a tag overrides the value, unless it is invalid")
     func tags() throws {
-        for (name, tag) in [("off", "never"), ("later", "2025-06-20"), ("typo", "soon")] { try fixture.apply(creation(name, to: 1, tag: tag)) }
+        for (name, tag) in [("off", "never"), ("later", "2025-06-20"), ("typo", "soon")] {
+            try fixture.apply(creation(name, to: 1, tag: tag))
+        }
         #expect(try findings(on: 1) == ["secret-expired typo", "secret-expiring later", "expiry-tag-invalid typo"])
         try fixture.apply(.untagResource(.of("off"), [ExpiryTag.key]))
         #expect(try findings(on: 1).contains("secret-expired off"))
@@ -67,12 +72,16 @@ struct ExpiryStateTests {
     @Test("a poll reads only changed rows, and counts the findings that it does not list")
     func many() throws {
         try fixture.applyAll { apply in
-            for number in 0..<500 { try apply(creation("s\(number)", to: number + 1), StoreFixture.account, fixture.now) }
+            for number in 0..<500 {
+                try apply(creation("s\(number)", to: number + 1), StoreFixture.account, fixture.now)
+            }
         }
         let first = try findings(on: 100)
         #expect(first.count == 42)
         #expect(
-            [first[0], first[20], first[21], first[41]] == ["secret-expired s0", "secret-expired +80", "secret-expiring s100", "secret-expiring +10"])
+            [first[0], first[20], first[21], first[41]] == [
+                "secret-expired s0", "secret-expired +80", "secret-expiring s100", "secret-expiring +10",
+            ])
         _ = try fixture.put("s0", "v2")
         _ = try fixture.create("plain", token: "v1")
         #expect(try findings(on: 100).first == "secret-expired s1")
@@ -91,7 +100,10 @@ struct ExpiryStateTests {
     func bytes() throws {
         var bytes: [UInt8] = []
         bytes.write(ValueKind.binary, nil, author: nil)
-        bytes.write(ValueKind.string, Expiry(from: Timestamp(millisecondsSince1970: 0), to: Timestamp(millisecondsSince1970: 0x0300)), author: nil)
+        bytes.write(
+            ValueKind.string,
+            Expiry(from: Timestamp(millisecondsSince1970: 0), to: Timestamp(millisecondsSince1970: 0x0300)), author: nil
+        )
         bytes.write(ValueKind.string, nil, author: "a")
         #expect(bytes == [2, 0x81, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0x41, 1, 0x61])
         let mutation = Mutation.fixed(creation("s", to: 1))

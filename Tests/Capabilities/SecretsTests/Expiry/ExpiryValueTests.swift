@@ -25,9 +25,13 @@ struct ExpiryValueTests {
         [header, claims, "signature"].map { Base64URL.encode(Array($0.utf8)) }.joined(separator: ".")
     }
 
-    private func expiry(_ text: String) -> Expiry? { Expiry(of: SecretBytes(copying: text.utf8.span.bytes), writtenAt: at(400)) }
+    private func expiry(_ text: String) -> Expiry? {
+        Expiry(of: SecretBytes(copying: text.utf8.span.bytes), writtenAt: at(400))
+    }
 
-    @Test("the notice period is 30 days, or a third of a short lifetime", arguments: [(365, 30), (90, 30), (9, 3), (0, 0), (-5, 0)])
+    @Test(
+        "the notice period is 30 days, or a third of a short lifetime",
+        arguments: [(365, 30), (90, 30), (9, 3), (0, 0), (-5, 0)])
     func notice(lifeDays: Int, noticeDays: Int) {
         let end = StoreFixture.start
         #expect(Expiry(from: end.adding(days: -lifeDays), to: end).noticeFrom == end.adding(days: -noticeDays))
@@ -35,7 +39,8 @@ struct ExpiryValueTests {
 
     @Test("a certificate is found alone, after a broken one, and in JSON")
     func certificates() {
-        let inJSON = #"{"a":[{"b":""# + Self.certificate.replacing("\n", with: #"\n"#).replacing("/", with: #"\/"#) + #""}]}"#
+        let inJSON =
+            #"{"a":[{"b":""# + Self.certificate.replacing("\n", with: #"\n"#).replacing("/", with: #"\/"#) + #""}]}"#
         for text in [Self.certificate, "-----BEGIN CERTIFICATE-----\nAAAA\n" + Self.certificate, inJSON] {
             #expect(expiry(text) == Expiry(from: at(1_735_689_600), to: at(2_524_608_000)))
         }
@@ -69,27 +74,37 @@ struct ExpiryValueTests {
     func noTokens() {
         let good = token(#"{"exp":1000}"#)
         let others = [
-            token("{}"), token(#"{"exp":"1000"}"#), token(#"{"exp":1}"#, header: #"{"a":1}"#), good + ".a.b", good + " x", "eyJ..", "eyJ", "",
+            token("{}"), token(#"{"exp":"1000"}"#), token(#"{"exp":1}"#, header: #"{"a":1}"#), good + ".a.b",
+            good + " x", "eyJ..", "eyJ", "",
         ]
         for text in others { #expect(expiry(text) == nil) }
     }
 
     @Test(
         "tags accept dates and RFC 3339 times",
-        arguments: ["1970-01-02", "1970-01-02T00:00:00Z", "1970-01-02t00:00:00.123z", "1970-01-02T01:30:00+01:30", "1970-01-01T23:00:00-01:00"])
+        arguments: [
+            "1970-01-02", "1970-01-02T00:00:00Z", "1970-01-02t00:00:00.123z", "1970-01-02T01:30:00+01:30",
+            "1970-01-01T23:00:00-01:00",
+        ])
     func tags(text: String) { #expect(ExpiryTag(text) == .date(at(86_400))) }
 
     @Test(
         "invalid tags",
-        arguments: ["", "Never", "2030-02-30", "2030-1-1", "####-##-##", "2030-01-01T00:00:00", "2030-01-01T24:00:00Z", "2030-01-01 "])
+        arguments: [
+            "", "Never", "2030-02-30", "2030-1-1", "####-##-##", "2030-01-01T00:00:00", "2030-01-01T24:00:00Z",
+            "2030-01-01 ",
+        ])
     func invalidTags(text: String) { #expect(ExpiryTag(text) == .invalid) }
 
     @Test("no expiry is proposed before the cluster's level supports it", arguments: [FeatureLevel.v0_8, .v0_9])
     func level(level: FeatureLevel) throws {
         let fixture = try StoreFixture(layout: level)
         let value = SecretBytes(copying: Self.certificate.utf8.span.bytes)
-        let version = fixture.store.valueCipher.newVersion(VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)
+        let version = fixture.store.valueCipher.newVersion(
+            VersionID("v"), (.string, value), of: SecretReference.of("s").arn, at: fixture.now)
         #expect((version.expiry != nil) == (level == .v0_9))
-        #expect(Command.putSecretValue(PutSecretValue(secret: .of("s"), version: version)).level == (level == .v0_9 ? .v0_9 : .v0_1))
+        #expect(
+            Command.putSecretValue(PutSecretValue(secret: .of("s"), version: version)).level
+                == (level == .v0_9 ? .v0_9 : .v0_1))
     }
 }

@@ -16,7 +16,8 @@ struct SearchTests {
     }
 
     private func page(
-        _ query: NameQuery, from cursor: [UInt8] = [], reach: [String] = [""], where isVisible: (String) -> Bool = { _ in true }
+        _ query: NameQuery, from cursor: [UInt8] = [], reach: [String] = [""],
+        where isVisible: (String) -> Bool = { _ in true }
     ) throws -> NameScan {
         let ranges = try fixture.store.nameRanges(for: query, reach: Set(reach.map { Array($0.utf8) }))
         var walk = NameScan(query, from: cursor)
@@ -28,11 +29,16 @@ struct SearchTests {
         (walk.records.map(\.name.rawValue) + walk.folders.map { "\($0.name) \($0.secretCount)" }).sorted()
     }
 
-    @Test("pages are full and match a simple filter over all names", arguments: [NameQuery.Folding.none, .folders, .countedFolders])
+    @Test(
+        "pages are full and match a simple filter over all names",
+        arguments: [NameQuery.Folding.none, .folders, .countedFolders])
     func againstModel(folding: NameQuery.Folding) throws {
         var generator = SplitMix(seed: 40)
         func word(_ counts: ClosedRange<Int>) -> String {
-            String((0..<Int.random(in: counts, using: &generator)).compactMap { _ in "aAb/0.".randomElement(using: &generator) })
+            String(
+                (0..<Int.random(in: counts, using: &generator)).compactMap { _ in
+                    "aAb/0.".randomElement(using: &generator)
+                })
         }
         let names = Set((0..<200).map { _ in word(1...6) })
         for name in names { _ = try fixture.create(name) }
@@ -42,7 +48,10 @@ struct SearchTests {
             let granted = [word(0...2), word(1...2), word(1...3)]
             func isVisible(_ name: String) -> Bool { granted.contains(where: name.hasPrefix) && name.count != 4 }
             var expected: [String: Int] = [:]
-            for name in names where name.hasPrefix(prefix) && isVisible(name) && (text.isEmpty || name.lowercased().contains(text.lowercased())) {
+            for name in names
+            where name.hasPrefix(prefix) && isVisible(name)
+                && (text.isEmpty || name.lowercased().contains(text.lowercased()))
+            {
                 let slash = folding == .none ? nil : name.dropFirst(prefix.count).firstIndex(of: "/")
                 expected[slash.map { "\(name[...$0]) " } ?? name, default: 0] += 1
             }
@@ -99,7 +108,9 @@ struct SearchTests {
         counted.folding = .countedFolders
         counted.folderCountLimits = (first: 4, laterFrom: 8, later: 2)
         let walk = try page(counted)
-        #expect(walk.folders.map(\.secretCount) == [4, 4, 2, 2] && walk.folders.map(\.hasMore) == [true, false, true, false])
+        #expect(
+            walk.folders.map(\.secretCount) == [4, 4, 2, 2]
+                && walk.folders.map(\.hasMore) == [true, false, true, false])
         #expect(walk.openedCount == 5 + 4 + 3 + 2)
         #expect(try page(counted) { $0 < "a/4" }.folders == [SecretFolder(name: "a/", secretCount: 4)])
     }
@@ -108,7 +119,8 @@ struct SearchTests {
     func wholeNames() throws {
         let long = "a/" + String(repeating: "x", count: 490)
         for name in ["a/1", "a/10", "a/2", "b/1", long, long + "y"] { _ = try fixture.create(name) }
-        let named = NameQuery(account: StoreFixture.account, prefix: "", text: "", names: ["b/1", "a/1", "A/2", "none", long])
+        let named = NameQuery(
+            account: StoreFixture.account, prefix: "", text: "", names: ["b/1", "a/1", "A/2", "none", long])
         #expect(entries(try page(named)) == ["a/1", long, "b/1"])
         #expect(try page(named, reach: ["secret:b/"]).openedCount == 1)
     }
@@ -124,7 +136,8 @@ struct SearchTests {
     @Test(
         "a prefix of an ARN's resource field maps to a name prefix",
         arguments: [
-            ("", ""), ("sec", ""), ("key/", nil), ("secret:prod/", "prod/"), ("secret:db-", "db"), ("secret:my-db-AbCdEf", "my-db"),
+            ("", ""), ("sec", ""), ("key/", nil), ("secret:prod/", "prod/"), ("secret:db-", "db"),
+            ("secret:my-db-AbCdEf", "my-db"),
             ("secret:a-b/", "a-b/"),
         ] as [(String, String?)])
     func namePrefixes(literal: String, name: String?) {

@@ -24,7 +24,8 @@ struct LayoutTests {
                 for version in record.versions where record.deletion == nil {
                     let value = try fixture.store.value(at: address, VersionSelector(id: version.id)).get().version
                     #expect(
-                        value.versionID == version.id && value.labels == version.labels && value.versionLastAccessedDay == version.lastAccessedDay)
+                        value.versionID == version.id && value.labels == version.labels
+                            && value.versionLastAccessedDay == version.lastAccessedDay)
                 }
                 for index in record.versions.indices {
                     record.versions[index].rowNumber = nil
@@ -53,7 +54,9 @@ struct LayoutTests {
         while try fixture.store.isMigrating() { try fixture.apply(.migrate) }
         #expect(try contents(fixture) == before)
         for row in try fixture.dump() where row.table == "secrets" {
-            #expect(try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes)[0] & 0x7F == SecretRecord.format)
+            #expect(
+                try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes)[0] & 0x7F
+                    == SecretRecord.format)
         }
     }
 
@@ -76,12 +79,16 @@ struct LayoutTests {
     @Test("only unlabelled versions have their own row")
     func rows() throws {
         let fixture = try StoreFixture()
-        for number in 1...4 { _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)") }
+        for number in 1...4 {
+            _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)")
+        }
         #expect(try fixture.rowCount("versions") == 2)
         _ = try fixture.move("s", "KEEP", to: "v1")
         #expect(try fixture.rowCount("versions") == 1 && fixture.labels("s")["v1"] == ["KEEP"])
         _ = try fixture.move("s", "KEEP", from: "v1")
-        #expect(try fixture.rowCount("versions") == 2 && fixture.record("s")?.versions.map(\.id.rawValue) == ["v1", "v2", "v3", "v4"])
+        #expect(
+            try fixture.rowCount("versions") == 2
+                && fixture.record("s")?.versions.map(\.id.rawValue) == ["v1", "v2", "v3", "v4"])
         try fixture.apply(.deleteSecret(.of("s"), .immediately))
         #expect(try fixture.rowCount("versions") == 0 && fixture.rowCount("values") == 0)
     }
@@ -89,19 +96,29 @@ struct LayoutTests {
     @Test("a removed, swapped or altered row is detected before it is used", arguments: 0..<3)
     func altered(variant: Int) throws {
         let fixture = try StoreFixture()
-        for number in 1...5 { _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)") }
+        for number in 1...5 {
+            _ = number == 1 ? try fixture.create("s", token: "v1") : try fixture.put("s", "v\(number)")
+        }
         let versions = fixture.store.tables.versions.raw
         let keys = try fixture.dump().filter { $0.table == "versions" }.map(\.key)
         let key = keys[0]
         let other = keys[1]
         try fixture.store.environment.write { txn in
-            let found = try versions.get((variant == 1 ? other : key).span.bytes, in: txn)?.withUnsafeBytes { [UInt8]($0) }
+            let found = try versions.get((variant == 1 ? other : key).span.bytes, in: txn)?.withUnsafeBytes {
+                [UInt8]($0)
+            }
             var row = try #require(found)
             if variant == 2 { row[row.count - 1] ^= 1 }
-            if variant == 0 { try versions.delete(key.span.bytes, in: &txn) } else { try versions.put(key.span.bytes, row.span.bytes, in: &txn) }
+            if variant == 0 {
+                try versions.delete(key.span.bytes, in: &txn)
+            } else {
+                try versions.put(key.span.bytes, row.span.bytes, in: &txn)
+            }
         }
         #expect(throws: (any Error).self) { try fixture.store.record(at: .of("s"), withDeprecated: true) }
-        #expect(throws: (any Error).self) { try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1"))) }
+        #expect(throws: (any Error).self) {
+            try fixture.store.value(at: .of("s"), VersionSelector(id: VersionID("v1")))
+        }
         #expect(throws: (any Error).self) { try fixture.put("s", "v1") }
         #expect(try fixture.store.value(at: .of("s"), VersionSelector()).get().version.versionID == VersionID("v5"))
     }

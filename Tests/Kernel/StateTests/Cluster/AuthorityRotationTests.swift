@@ -27,7 +27,8 @@ struct AuthorityRotationTests {
 
     private func sealedKey() throws -> [UInt8] {
         let (table, key) = ClusterRecord.authorityKeyPlace
-        return try fixture.store.keyring.sealRecord(key.span.bytes, table: table, key: key.span.bytes, revision: 1, term: 1)
+        return try fixture.store.keyring.sealRecord(
+            key.span.bytes, table: table, key: key.span.bytes, revision: 1, term: 1)
     }
 
     private func begin() throws -> Outcome { try apply(.begin(nextPEM: "NEW", sealedNextKey: try sealedKey())) }
@@ -37,7 +38,9 @@ struct AuthorityRotationTests {
         return try apply(.advance(from: record.rotation?.since ?? 0, nextNode: record.nextNodeID))
     }
 
-    private func confirm(_ bundle: String) throws -> Outcome { try apply(.confirm(pairedCluster: Self.other.name, bundle: Digest(ofBundle: bundle))) }
+    private func confirm(_ bundle: String) throws -> Outcome {
+        try apply(.confirm(pairedCluster: Self.other.name, bundle: Digest(ofBundle: bundle)))
+    }
 
     @Test("both CAs are trusted before the new one signs, and the old one is dropped last")
     func phases() throws {
@@ -56,14 +59,18 @@ struct AuthorityRotationTests {
     func outdated() throws {
         var stale = try sealedKey()
         stale[4] = 0
-        #expect(try apply(.begin(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired), "the CA key is sealed under a key term that is not in use")
+        #expect(
+            try apply(.begin(nextPEM: "NEW", sealedNextKey: stale)) == .failed(.expired),
+            "the CA key is sealed under a key term that is not in use")
         #expect(try begin() == .done)
         #expect(try begin() == .failed(.expired))
         let since = try #require(try record.rotation).since
         #expect(try apply(.advance(from: since - 1, nextNode: NodeID(2))) == .failed(.expired))
         _ = try fixture.createToken("t")
         _ = try fixture.admit("second", token: "t")
-        #expect(try apply(.advance(from: since, nextNode: NodeID(2))) == .failed(.expired), "the newly joined node was not queried")
+        #expect(
+            try apply(.advance(from: since, nextNode: NodeID(2))) == .failed(.expired),
+            "the newly joined node was not queried")
     }
 
     @Test("a phase ends only after every region confirms the CA bundle")
@@ -98,8 +105,12 @@ struct AuthorityRotationTests {
         }
         #expect(try [pair("X"), pair("XY")] == [.done, .done])
         #expect(try fixture.store.region(Self.other.name)?.region.authorityPEM == "X")
-        #expect(try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "W"))) == .failed(.expired))
-        #expect(try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "X"))) == .done)
+        #expect(
+            try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "W")))
+                == .failed(.expired))
+        #expect(
+            try apply(.trustPairedCluster(Self.other.name, authoritiesPEM: "XY", replacing: Digest(ofBundle: "X")))
+                == .done)
         #expect(try [pair("Y"), pair("XZ")] == [.done, .failed(.region(.regionTaken(Self.other.name)))])
         fixture.level = .v0_8
         #expect(try pair("Y") == .failed(.region(.regionTaken(Self.other.name))))
@@ -109,7 +120,8 @@ struct AuthorityRotationTests {
     func bytes() throws {
         let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
         let commands: [(AuthorityCommand, String)] = [
-            (.begin(nextPEM: "N", sealedNextKey: [9]), "01014e0109"), (.advance(from: 5, nextNode: NodeID(3)), "0200000000000000050000000000000003"),
+            (.begin(nextPEM: "N", sealedNextKey: [9]), "01014e0109"),
+            (.advance(from: 5, nextNode: NodeID(3)), "0200000000000000050000000000000003"),
             (.confirm(pairedCluster: "r", bundle: Digest(ofBundle: "abc")), "030172\(abc)"),
             (.trustPairedCluster("r", authoritiesPEM: "N", replacing: .of("abc")), "040172014e\(abc)"),
         ]
@@ -124,7 +136,8 @@ struct AuthorityRotationTests {
         var cluster = try record
         let before = Self.hex(Array(cluster.encode().dropFirst()))
         let phases: [(AuthorityRotation.Phase, String)] = [
-            (.trusting(nextPEM: "N", sealedNextKey: [9]), "01014e0109"), (.switching(formerPEM: "C"), "020143"), (.dropping, "03"),
+            (.trusting(nextPEM: "N", sealedNextKey: [9]), "01014e0109"), (.switching(formerPEM: "C"), "020143"),
+            (.dropping, "03"),
         ]
         for (phase, bytes) in phases {
             cluster.rotation = AuthorityRotation(phase: phase, since: 7, confirmedBy: ["c"])
@@ -134,5 +147,7 @@ struct AuthorityRotationTests {
         }
     }
 
-    private static func hex(_ bytes: [UInt8]) -> String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+    private static func hex(_ bytes: [UInt8]) -> String {
+        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
 }

@@ -3,7 +3,9 @@ import Testing
 
 @Suite("Byte codec")
 struct ByteCodecTests {
-    private func read<Value>(_ bytes: [UInt8], _ body: (inout ByteReader) throws(DecodingFailure) -> Value) throws(DecodingFailure) -> Value {
+    private func read<Value>(_ bytes: [UInt8], _ body: (inout ByteReader) throws(DecodingFailure) -> Value)
+        throws(DecodingFailure) -> Value
+    {
         try ByteReader.decode(bytes.span.bytes, body)
     }
 
@@ -38,25 +40,40 @@ struct ByteCodecTests {
         }
     }
 
-    @Test(arguments: [[0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [0x80, 0x00], [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], [0x81, 0x04]] as [[UInt8]])
+    @Test(
+        arguments: [
+            [0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [0x80, 0x00], [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], [0x81, 0x04],
+        ] as [[UInt8]])
     func `oversized and overlong lengths are refused`(bytes: [UInt8]) {
-        #expect(throws: DecodingFailure.limitExceeded) { try read(bytes) { reader throws(DecodingFailure) in try reader.field(max: 512) } }
+        #expect(throws: DecodingFailure.limitExceeded) {
+            try read(bytes) { reader throws(DecodingFailure) in try reader.field(max: 512) }
+        }
     }
 
     @Test func `a list count beyond the remaining bytes is refused before allocation`() {
         let bytes: [UInt8] = [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 0, 0, 0]
         #expect(throws: DecodingFailure.truncated) {
             try read(bytes) { reader throws(DecodingFailure) in
-                try reader.list(length: .uint32, elementBytesMin: 8) { reader throws(DecodingFailure) in try reader.number(UInt64.self) }
+                try reader.list(length: .uint32, elementBytesMin: 8) { reader throws(DecodingFailure) in
+                    try reader.number(UInt64.self)
+                }
             }
         }
     }
 
     @Test func `each kind of malformed input has its own error`() {
-        #expect(throws: DecodingFailure.unknownValue) { try read([2]) { reader throws(DecodingFailure) in try reader.flag() } }
-        #expect(throws: DecodingFailure.unknownValue) { try read([1, 2]) { reader throws(DecodingFailure) in try reader.expect([1, 3]) } }
-        #expect(throws: DecodingFailure.malformedText) { try read([1, 0xFF]) { reader throws(DecodingFailure) in try reader.text() } }
-        #expect(throws: DecodingFailure.trailingBytes) { try read([1, 1]) { reader throws(DecodingFailure) in try reader.flag() } }
+        #expect(throws: DecodingFailure.unknownValue) {
+            try read([2]) { reader throws(DecodingFailure) in try reader.flag() }
+        }
+        #expect(throws: DecodingFailure.unknownValue) {
+            try read([1, 2]) { reader throws(DecodingFailure) in try reader.expect([1, 3]) }
+        }
+        #expect(throws: DecodingFailure.malformedText) {
+            try read([1, 0xFF]) { reader throws(DecodingFailure) in try reader.text() }
+        }
+        #expect(throws: DecodingFailure.trailingBytes) {
+            try read([1, 1]) { reader throws(DecodingFailure) in try reader.flag() }
+        }
         // The value is shorter than its length prefix says.
         #expect(throws: DecodingFailure.trailingBytes) {
             try read([2, 1, 1]) { reader throws(DecodingFailure) in

@@ -18,7 +18,9 @@ struct GoldenTests {
     private static let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // SHA-256 of "abc" (FIPS 180-4)
     private static let time = Timestamp(millisecondsSince1970: 3)
 
-    private static func hex(_ bytes: [UInt8]) -> String { bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
+    private static func hex(_ bytes: [UInt8]) -> String {
+        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
 
     /// Returns a short hash of each encoding, so that the position of a mismatch identifies the changed encoding.
     private static func shortHashes(_ encodings: [[UInt8]]) -> String {
@@ -40,8 +42,11 @@ struct GoldenTests {
     func permits() {
         var mutation = Mutation.fixed(.createAccount)
         mutation.basis = 9
-        mutation.permit = Permit(accounts: [AccessBasis(account: StoreFixture.account, revision: 5)], resourceFingerprint: .of("abc"))
-        let head = "0102030405060708" + "090a0b0c0d0e0f10" + "0000001cbe991a14" + "00000123456789ab" + "00000007" + "0000000000000009"
+        mutation.permit = Permit(
+            accounts: [AccessBasis(account: StoreFixture.account, revision: 5)], resourceFingerprint: .of("abc"))
+        let head =
+            "0102030405060708" + "090a0b0c0d0e0f10" + "0000001cbe991a14" + "00000123456789ab" + "00000007"
+            + "0000000000000009"
         let accounts = "01" + "0000001cbe991a14" + "0000000000000005"
         mutation.level = .v0_4
         #expect(Self.hex(mutation.encode()) == "04" + head + "0003" + accounts + "0d")
@@ -61,17 +66,23 @@ struct GoldenTests {
 
     @Test("rows have a fixed encoding")
     func rows() throws {
-        let key = StoredAccessKey(id: "AK", account: StoreFixture.account, wrappedSecret: [1, 2], isActive: true, createdAt: Self.time)
+        let key = StoredAccessKey(
+            id: "AK", account: StoreFixture.account, wrappedSecret: [1, 2], isActive: true, createdAt: Self.time)
         #expect(Self.hex(key.encode()) == "01" + "02414b" + "0000001cbe991a14" + "020102" + "01" + "0000000000000003")
         #expect(Self.hex(AccountRecord(createdAt: Self.time).encode()) == "01" + "0000000000000003")
         let cluster = ClusterRecord(
-            region: "r", createdAt: Self.time, authorityPEM: "C", sealedAuthorityKey: [9], nextNodeID: NodeID(4), generation: 5)
-        #expect(Self.hex(cluster.encode()) == "01" + "0172" + "0000000000000003" + "0143" + "0109" + "0000000000000004" + "0000000000000005")
+            region: "r", createdAt: Self.time, authorityPEM: "C", sealedAuthorityKey: [9], nextNodeID: NodeID(4),
+            generation: 5)
+        #expect(
+            Self.hex(cluster.encode()) == "01" + "0172" + "0000000000000003" + "0143" + "0109" + "0000000000000004"
+                + "0000000000000005")
         let version = NewVersion(
-            id: VersionID("v1"), kind: .string, value: EncryptedValue(keyReference: "r", wrappedDataKey: [0xAA, 0xBB], ciphertext: [0xCC]),
+            id: VersionID("v1"), kind: .string,
+            value: EncryptedValue(keyReference: "r", wrappedDataKey: [0xAA, 0xBB], ciphertext: [0xCC]),
             fingerprint: .of("abc"))
         #expect(
-            Self.hex(ValueRow.encode(version, at: Self.time)) == "02" + "027631" + "0000000000000003" + "01" + Self.abc + "0172" + "02aabb" + "cc")
+            Self.hex(ValueRow.encode(version, at: Self.time)) == "02" + "027631" + "0000000000000003" + "01" + Self.abc
+                + "0172" + "02aabb" + "cc")
         var backups = BackupRecord()
         backups.change(by: .schedule(BackupSchedule(intervalSeconds: 1, keptCount: 2)), at: Self.time)
         backups.change(by: .done(.save), at: Self.time)
@@ -80,7 +91,8 @@ struct GoldenTests {
         let time = "010000000000000003"
         #expect(
             Self.hex(backups.encode())
-                == "01" + "010000000100000002" + time + time + "00" + "00" + time + "0172" + "01" + "0000000000000004" + "016b" + "0105")
+                == "01" + "010000000100000002" + time + time + "00" + "00" + time + "0172" + "01" + "0000000000000004"
+                + "016b" + "0105")
         #expect(try BackupRecord(decoding: backups.encode().span.bytes) == backups)
     }
 
@@ -101,8 +113,11 @@ struct GoldenTests {
     func images() {
         let position = SnapshotPosition(appliedIndex: 5, appliedTerm: 6, stateHash: .of("abc"))
         let header = SnapshotHeader(
-            position: position, clusterID: "c", scope: ARNScope(partition: "p", region: "r"), keyTerm: 7, salt: [UInt8](repeating: 0xEE, count: 16))
-        let fields = "0163" + "0170" + "0172" + "00000007" + String(repeating: "ee", count: 16) + "0000000000000005" + "0000000000000006" + Self.abc
+            position: position, clusterID: "c", scope: ARNScope(partition: "p", region: "r"), keyTerm: 7,
+            salt: [UInt8](repeating: 0xEE, count: 16))
+        let fields =
+            "0163" + "0170" + "0172" + "00000007" + String(repeating: "ee", count: 16) + "0000000000000005"
+            + "0000000000000006" + Self.abc
         #expect(Self.hex(header.encode()) == Self.hex(Array("conclave-snapshot\n".utf8)) + "02" + "004a" + fields)
         #expect(Self.hex(SnapshotFormat.encode(tables: ["a", "bc"])) == "02" + "0161" + "026263")
         #expect(Self.hex(SnapshotFormat.framePrefix(sealedByteCount: 258, isLast: true)) == "00000102" + "01")
@@ -113,6 +128,8 @@ struct GoldenTests {
         #expect(Self.hex(frame) == "05" + "0001" + "00000002" + "01" + "0203")
         var trailer = SnapshotTrailer(tableCount: 2, stateHash: .of("abc"))
         trailer.count(table: 1, key: key.span.bytes, value: value.span.bytes)
-        #expect(Self.hex(trailer.encode()) == "02" + "0000000000000000" + "0000000000000001" + "000000000000000a" + Self.abc)
+        #expect(
+            Self.hex(trailer.encode()) == "02" + "0000000000000000" + "0000000000000001" + "000000000000000a" + Self.abc
+        )
     }
 }

@@ -17,11 +17,13 @@ struct AccountJournalTests {
     }
 
     private func basis() throws -> AccessBasis {
-        AccessBasis(account: account, revision: try #require(try fixture.store.identities(of: account, after: .max)).revision)
+        AccessBasis(
+            account: account, revision: try #require(try fixture.store.identities(of: account, after: .max)).revision)
     }
 
     private func write(_ name: UInt8, _ content: [UInt8]?) throws {
-        try fixture.apply(.changeIdentities(ChangeIdentities(basis: try basis(), rows: [.init(key: [3, name], content: content)])))
+        try fixture.apply(
+            .changeIdentities(ChangeIdentities(basis: try basis(), rows: [.init(key: [3, name], content: content)])))
     }
 
     @Test func `only changed rows are read, with their current content`() throws {
@@ -33,15 +35,21 @@ struct AccountJournalTests {
         try write(1, [2])
         let changes = try #require(try fixture.store.identityChanges(of: account, after: known))
         #expect(changes.revision == fixture.index)
-        #expect(changes.rows.sorted { $0.key[1] < $1.key[1] } == [.init(key: [3, 1], content: [2]), .init(key: [3, 2], content: nil)])
+        #expect(
+            changes.rows.sorted { $0.key[1] < $1.key[1] } == [
+                .init(key: [3, 1], content: [2]), .init(key: [3, 2], content: nil),
+            ])
     }
 
     @Test func `destroying a key also removes its aliases and grants`() throws {
         let key = KeyRecord(id: .random(in: account), createdAt: StoreFixture.start, policy: "{}")
-        var grant = KeyGrant(key: key.id, issuer: account, createdAt: key.createdAt, grantee: "AIDA", scope: .init(operations: [], constraint: nil))
+        var grant = KeyGrant(
+            key: key.id, issuer: account, createdAt: key.createdAt, grantee: "AIDA",
+            scope: .init(operations: [], constraint: nil))
         grant.id = "1"
         let alias = KeyAlias(name: "alias/a", key: key.id, createdAt: key.createdAt, changedAt: key.createdAt)
-        try fixture.apply(.changeKeys(ChangeKeys(basis: try basis(), changes: [.key(key), .alias(alias), .grant(grant)])))
+        try fixture.apply(
+            .changeKeys(ChangeKeys(basis: try basis(), changes: [.key(key), .alias(alias), .grant(grant)])))
         let known = try basis()
         try fixture.apply(.changeKeys(ChangeKeys(basis: known, changes: [.destroy(key.id)])))
         let changes = try #require(try fixture.store.keyChanges(of: account, after: known.revision)).changes
@@ -72,6 +80,7 @@ struct AccountJournalTests {
         }
         let oldest = UInt64(AccountJournal.rowCountMax / 2) + 1
         #expect(journal.rows(KeyJournalRow.self, of: account, after: oldest - 1, through: last) == nil)
-        #expect(journal.rows(KeyJournalRow.self, of: account, after: oldest, through: last)?.count == Int(last - oldest))
+        #expect(
+            journal.rows(KeyJournalRow.self, of: account, after: oldest, through: last)?.count == Int(last - oldest))
     }
 }

@@ -21,7 +21,9 @@ struct IdentityTests {
     }
 
     /// Writes text rows by key, based on `revision` or by default on the newest revision.
-    private func change(_ fixture: StoreFixture, _ rows: [String: String?], on revision: UInt64? = nil) throws -> Outcome {
+    private func change(_ fixture: StoreFixture, _ rows: [String: String?], on revision: UInt64? = nil) throws
+        -> Outcome
+    {
         let basis = AccessBasis(account: account, revision: try revision ?? self.revision(fixture))
         let rows = rows.sorted { $0.key < $1.key }.map { row in
             ChangeIdentities.Row(key: [UInt8](row.key.utf8), content: row.value.map { [UInt8]($0.utf8) })
@@ -32,7 +34,9 @@ struct IdentityTests {
     private func contents(_ fixture: StoreFixture, after revision: UInt64 = 0) throws -> [String: String] {
         let rows = try #require(try fixture.store.identities(of: account, after: revision))
         return Dictionary(
-            uniqueKeysWithValues: rows.changed.map { (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.content, as: UTF8.self)) })
+            uniqueKeysWithValues: rows.changed.map {
+                (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.content, as: UTF8.self))
+            })
     }
 
     @Test("rows are written, replaced and deleted, and only newer rows are read again")
@@ -78,13 +82,16 @@ struct IdentityTests {
         let command = Command.putSecretValue(PutSecretValue(secret: .of("db"), version: .of(token, "v", in: "db")))
         let keyTerm = fixture.store.keyring.currentTerm
         return try fixture.apply(
-            Mutation(account: account, at: fixture.now, keyTerm: keyTerm, level: fixture.level, permit: permit, command: command))
+            Mutation(
+                account: account, at: fixture.now, keyTerm: keyTerm, level: fixture.level, permit: permit,
+                command: command))
     }
 
     private static func policyAndTagChanges(_ name: String) -> [Command] {
         [
             .putResourcePolicy(.of(name), policy: "{}"), .deleteResourcePolicy(.of(name)),
-            .tagResource(.of(name), [SecretTag(key: TagKey("a"), value: "b")]), .untagResource(.of(name), [TagKey("a")]),
+            .tagResource(.of(name), [SecretTag(key: TagKey("a"), value: "b")]),
+            .untagResource(.of(name), [TagKey("a")]),
         ]
     }
 
@@ -97,7 +104,10 @@ struct IdentityTests {
         fixture.level = level
         #expect(try fixture.apply(.createAccount) == .done)
         _ = try fixture.create("db", token: "1")
-        let changes = Self.policyAndTagChanges("db") + [.putAccessKey(PutAccessKey(id: "AKIA1", wrappedSecret: [1], isActive: false))]
+        let changes =
+            Self.policyAndTagChanges("db") + [
+                .putAccessKey(PutAccessKey(id: "AKIA1", wrappedSecret: [1], isActive: false))
+            ]
         for (number, command) in changes.enumerated() {
             let known = try permit(fixture)
             #expect(try put("before-\(number)", by: known, in: fixture).failure == nil)
@@ -142,20 +152,27 @@ struct IdentityTests {
     @Test("mutations round-trip with their permits")
     func codec() throws {
         let change = ChangeIdentities(
-            basis: AccessBasis(account: account, revision: 7), rows: [.init(key: [1, 2], content: [3]), .init(key: [1], content: nil)])
-        let accounts = [AccessBasis(account: account, revision: 5), AccessBasis(account: StoreFixture.otherAccount, revision: 6)]
+            basis: AccessBasis(account: account, revision: 7),
+            rows: [.init(key: [1, 2], content: [3]), .init(key: [1], content: nil)])
+        let accounts = [
+            AccessBasis(account: account, revision: 5), AccessBasis(account: StoreFixture.otherAccount, revision: 6),
+        ]
         for permit in [nil, Permit(accounts: accounts), Permit(accounts: accounts, resourceFingerprint: .of("abc"))] {
             let mutation = Mutation(
-                account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, permit: permit, command: .changeIdentities(change))
+                account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, permit: permit,
+                command: .changeIdentities(change))
             #expect(try Mutation(decoding: mutation.encode().span.bytes) == mutation)
         }
     }
 
-    @Test("earlier levels omit the permit fields that they do not support", arguments: [FeatureLevel.v0_1, .v0_2, .v0_3, .v0_4])
+    @Test(
+        "earlier levels omit the permit fields that they do not support",
+        arguments: [FeatureLevel.v0_1, .v0_2, .v0_3, .v0_4])
     func earlierLevels(level: FeatureLevel) throws {
         let accounts = [AccessBasis(account: account, revision: 5)]
         var mutation = Mutation(
-            account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, level: level, permit: Permit(accounts: accounts, resourceFingerprint: .of("abc")),
+            account: account, at: StoreFixture.start, keyTerm: 1, basis: 9, level: level,
+            permit: Permit(accounts: accounts, resourceFingerprint: .of("abc")),
             command: .createAccount)
         let written = mutation.encode()
         mutation.permit = level < .v0_4 ? nil : Permit(accounts: accounts)

@@ -22,7 +22,8 @@ extension TableDescription {
         "lockers", snapshotOrder: 200,
         sweep: .sealed(.lockers) { wrapped, _, step in
             guard step.isWrappedUnderOldTerm(wrapped.span.bytes) else { return wrapped }
-            return try step.store.keyring.rewrapCredential(wrapped, accessKeyID: "locker", account: "", term: step.keyTerm)
+            return try step.store.keyring.rewrapCredential(
+                wrapped, accessKeyID: "locker", account: "", term: step.keyTerm)
         }, verify: nil)
 }
 
@@ -53,7 +54,9 @@ private struct FillLocker: StateCommand {
     func effects(in schema: Schema) -> CommandEffects { .none }
     var revocation: Revocation? { nil }
     var requiresConfirmedTime: Bool { true }
-    func wrappedKeys(of account: AccountID) -> [WrappedKey] { WrappedKey.all([wrappedKey], in: .lockers, key: [number]) }
+    func wrappedKeys(of account: AccountID) -> [WrappedKey] {
+        WrappedKey.all([wrappedKey], in: .lockers, key: [number])
+    }
     func resourceFingerprint(in transition: Transition, _ txn: borrowing WriteTransaction) -> Digest? { nil }
     func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
@@ -61,7 +64,9 @@ private struct FillLocker: StateCommand {
     func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
         let table = transition.tables[.lockers]
         let key = [number]
-        guard try transition.store.open(table, key: key.span.bytes, in: txn) == nil else { throw StoreFailure.refusal(LockerTaken(number: number)) }
+        guard try transition.store.open(table, key: key.span.bytes, in: txn) == nil else {
+            throw StoreFailure.refusal(LockerTaken(number: number))
+        }
         try transition.seal(table, key: key.span.bytes, plaintext: wrappedKey.span.bytes, in: &txn)
         return .done
     }
@@ -78,7 +83,9 @@ extension FillLocker {
 
 @Suite("The kernel runs a capability that is not built in", .timeLimit(.minutes(5)))
 struct MadeUpCapabilityTests {
-    private static let schema = Schema([StateDescription(commands: [FillLocker.self], refusals: [LockerTaken.self], tables: [.lockers])])
+    private static let schema = Schema([
+        StateDescription(commands: [FillLocker.self], refusals: [LockerTaken.self], tables: [.lockers])
+    ])
 
     private let keyring = Keyring.forTesting()
     /// The keyring of a proposer that has not seen any key rotation.
@@ -93,13 +100,16 @@ struct MadeUpCapabilityTests {
     }
 
     private func fill(_ number: UInt8, with text: String) -> Command {
-        let wrapped = oldKeys.wrapCredential(SecretBytes(copying: text.utf8.span.bytes), accessKeyID: "locker", account: "")
+        let wrapped = oldKeys.wrapCredential(
+            SecretBytes(copying: text.utf8.span.bytes), accessKeyID: "locker", account: "")
         return Command(FillLocker(number: number, wrappedKey: wrapped))
     }
 
     private func locker(_ number: UInt8, in store: StateStore) throws -> String? {
         let key = [number]
-        let row = try store.environment.read { txn in try store.open(store.tables[.lockers], key: key.span.bytes, in: txn) }
+        let row = try store.environment.read { txn in
+            try store.open(store.tables[.lockers], key: key.span.bytes, in: txn)
+        }
         guard let row else { return nil }
         let secret = try store.keyring.unwrapCredential(row.span.bytes, accessKeyID: "locker", account: "")
         return secret.revealed
@@ -107,14 +117,16 @@ struct MadeUpCapabilityTests {
 
     @Test("its command round-trips and is applied, and its refusal is remembered")
     func apply() throws {
-        let mutation = Mutation(account: StoreFixture.account, at: fixture.now, keyTerm: 1, command: fill(1, with: "one"))
+        let mutation = Mutation(
+            account: StoreFixture.account, at: fixture.now, keyTerm: 1, command: fill(1, with: "one"))
         let bytes = mutation.encode()
         let decoded = try Mutation(decoding: bytes.span.bytes, schema: Self.schema)
         #expect(decoded == mutation)
         #expect(throws: DecodingFailure.unknownValue) { try Mutation(decoding: bytes.span.bytes, schema: Schema([])) }
         #expect(try fixture.apply(decoded) == .done)
 
-        let second = Mutation(account: StoreFixture.account, at: fixture.now, keyTerm: 1, command: fill(1, with: "other"))
+        let second = Mutation(
+            account: StoreFixture.account, at: fixture.now, keyTerm: 1, command: fill(1, with: "other"))
         let refused = Outcome.failed(.refusal(LockerTaken(number: 1)))
         #expect(try fixture.apply(second) == refused)
         #expect(try fixture.apply(second) == refused, "read from the table of outcomes")

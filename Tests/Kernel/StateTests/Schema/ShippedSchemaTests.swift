@@ -19,7 +19,8 @@ struct ShippedSchemaTests {
     private let schema = Schema.shipped
 
     /// Expects that each type has these tags, and that the schema knows no others.
-    private func expect<Value>(_ families: [(type: any TaggedValue.Type, tags: [Int])], in decoders: TagDecoders<Value>) {
+    private func expect<Value>(_ families: [(type: any TaggedValue.Type, tags: [Int])], in decoders: TagDecoders<Value>)
+    {
         for (type, tags) in families { #expect(type.tags.sorted() == tags, "\(type)") }
         #expect((0...0xFFFF).filter(decoders.has) == families.flatMap { $0.tags }.sorted())
     }
@@ -28,18 +29,24 @@ struct ShippedSchemaTests {
     func commands() {
         expect(
             [
-                (SecretCommand.self, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 25]), (AccountCommand.self, [13, 14, 17]), (ClusterCommand.self, [15]),
-                (MigrationStep.self, [16]), (BackupCommand.self, [18]), (PodsCommand.self, [19]), (RegionCommand.self, [20]),
-                (SecretRotationCommand.self, [21]), (FunctionCommand.self, [22]), (AnchorTrail.self, [23, 29]), (ChangeKeys.self, [24]),
+                (SecretCommand.self, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 25]), (AccountCommand.self, [13, 14, 17]),
+                (ClusterCommand.self, [15]),
+                (MigrationStep.self, [16]), (BackupCommand.self, [18]), (PodsCommand.self, [19]),
+                (RegionCommand.self, [20]),
+                (SecretRotationCommand.self, [21]), (FunctionCommand.self, [22]), (AnchorTrail.self, [23, 29]),
+                (ChangeKeys.self, [24]),
                 (RekeyCommand.self, [26]), (SealCommand.self, [27]), (AccountReplicaCommand.self, [28]),
-                (SwitchAudit.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]), (ProviderCommand.self, [35]),
+                (SwitchAudit.self, [30]), (ClusterAccountCommand.self, [33]), (SignInCommand.self, [34]),
+                (ProviderCommand.self, [35]),
                 (ParameterCommand.self, [36]),
             ], in: schema.commandDecoders)
     }
 
     @Test("answer tags are fixed")
     func answers() {
-        expect([(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21]), (ParameterAnswer.self, [40])], in: schema.answerDecoders)
+        expect(
+            [(SecretAnswer.self, [1, 2, 3]), (RegionAnswer.self, [20, 21]), (ParameterAnswer.self, [40])],
+            in: schema.answerDecoders)
         #expect(Outcome.ownTags == [4, 5, 6])
         #expect([Outcome.session(1, history: 2), .deliveries([])].map { $0.encode()[1] } == [20, 21])
     }
@@ -52,7 +59,10 @@ struct ShippedSchemaTests {
                 (SecretFailure.self, Array(1...16) + [22]), (RegionFailure.self, [30]), (RotationFailure.self, [31]),
                 (SealFailure.self, [cluster | 20, cluster | 21, cluster | 22]), (ParameterFailure.self, [40]),
             ], in: schema.refusalDecoders)
-        let own: [StoreFailure] = [.accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode), .accessChanged]
+        let own: [StoreFailure] = [
+            .accountNotFound, .accountAlreadyExists, .accessKeyInOtherAccount, .expired, .cluster(.lastNode),
+            .accessChanged,
+        ]
         #expect(own.map { Outcome.failed($0).encode()[2] } == [17, 18, 19, 20, 21, 23])
         #expect(StoreFailure.ownTags.filter { $0 < 256 } == [17, 18, 19, 20, 21, 23])
         #expect(ClusterFailure.tags == Array(1...15))
@@ -61,9 +71,12 @@ struct ShippedSchemaTests {
     @Test("the order of tables in snapshots is fixed")
     func tables() throws {
         let names = [
-            "secrets", "values", "policies", "listing", "deletions", "accounts", "accessKeys", "nodes", "joinTokens", "cluster", "proposals",
-            "proposalOrder", "versions", "identities", "regions", "replication", "deliveries", "rotations", "functions", "code", "invocations",
-            "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions", "parameterCounts",
+            "secrets", "values", "policies", "listing", "deletions", "accounts", "accessKeys", "nodes", "joinTokens",
+            "cluster", "proposals",
+            "proposalOrder", "versions", "identities", "regions", "replication", "deliveries", "rotations", "functions",
+            "code", "invocations",
+            "alarms", "audit", "keys", "keyMaterial", "dated", "signIn", "removals", "parameters", "parameterVersions",
+            "parameterCounts",
             "parameterPolicies", "parameterRemovals", "meta",
         ]
         #expect(schema.tables.map(\.name) == names)
@@ -73,8 +86,10 @@ struct ShippedSchemaTests {
     @Test("the sweep's table numbers are fixed")
     func sweep() {
         let names = [
-            "regions", "identities", "accessKeys", "keyMaterial", "keys", "accounts", "cluster", "nodes", "joinTokens", "functions", "code",
-            "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn", "removals", "parameters",
+            "regions", "identities", "accessKeys", "keyMaterial", "keys", "accounts", "cluster", "nodes", "joinTokens",
+            "functions", "code",
+            "invocations", "audit", "policies", "replication", "rotations", "secrets", "versions", "values", "signIn",
+            "removals", "parameters",
             "parameterVersions", "parameterRemovals",
         ]
         #expect(schema.sweeps.map(\.table.name) == names)
@@ -90,6 +105,9 @@ struct ShippedSchemaTests {
 
     @Test("the order of secret observers is fixed, since it affects the state hash")
     func followers() throws {
-        #expect(try StoreFixture().store.secretObservers.map { "\(type(of: $0))" } == ["RotationFollower", "ReplicasFollower"])
+        #expect(
+            try StoreFixture().store.secretObservers.map { "\(type(of: $0))" } == [
+                "RotationFollower", "ReplicasFollower",
+            ])
     }
 }

@@ -9,7 +9,9 @@ import Testing
     func decoding() {
         for number in UInt8.min...UInt8.max {
             let table = SweptTable(rawValue: number)
-            let bytes = Mutation(account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .rekey(.sweep(table))).encode()
+            let bytes = Mutation(
+                account: .nobody, at: Timestamp(millisecondsSince1970: 1), keyTerm: 1, command: .rekey(.sweep(table))
+            ).encode()
             let decoded = try? Mutation(decoding: bytes.span.bytes, schema: .shipped)
             #expect((decoded != nil) == (Schema.shipped.sweep(of: table) != nil), "table \(number)")
         }

@@ -27,14 +27,22 @@ struct SnapshotPermissionsTests {
             return summary
         }
 
-        func apply(_ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction, deferring: DeferredPendingRecords)
+        func apply(
+            _ mutation: Mutation, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction,
+            deferring: DeferredPendingRecords
+        )
             -> Outcome
         { preconditionFailure("this test applies no entries") }
         func store(_ deferred: DeferredPendingRecords, in transaction: inout WriteTransaction) {}
         func passNoop(at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) {}
-        func passMembership(_ encoded: [UInt8], level: FeatureLevel, at index: UInt64, term: UInt64, in transaction: inout WriteTransaction) {}
+        func passMembership(
+            _ encoded: [UInt8], level: FeatureLevel, at index: UInt64, term: UInt64,
+            in transaction: inout WriteTransaction
+        ) {}
         func openMutation(_ sealed: [UInt8]) throws -> Mutation { try store.openMutation(sealed) }
-        func stateHash(in transaction: borrowing WriteTransaction) throws -> Digest { try store.stateHash(in: transaction) }
+        func stateHash(in transaction: borrowing WriteTransaction) throws -> Digest {
+            try store.stateHash(in: transaction)
+        }
     }
 
     @Test("cached permissions are invalidated before a reader can see the new state")
@@ -42,18 +50,24 @@ struct SnapshotPermissionsTests {
         let keyring = Keyring.forTesting()
         let directory = try SnapshotDirectory()
         let source = try StoreFixture.rich(keyring: keyring, mutations: 100)
-        let index = try source.store.writeSnapshot(to: directory.image, attachment: []).head.header.position.appliedIndex
+        let index = try source.store.writeSnapshot(to: directory.image, attachment: []).head.header.position
+            .appliedIndex
         let target = try StoreFixture(keyring: keyring)
         let state = WatchedState(target.store)
         let applier = Applier(
-            stateMachine: state, appliedIndex: try target.store.committedIndex(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
+            stateMachine: state, appliedIndex: try target.store.committedIndex(),
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
             fatal: { Issue.record("\($0)") })
         #expect(applier.accountIndex < index)
 
         let seen: (indexes: [UInt64], isVisible: Bool) = await withCheckedContinuation { continuation in
             state.didReplace.withLock {
                 $0 = {
-                    continuation.resume(returning: ([applier.accountIndex, applier.accessIndex, applier.policyIndex], applier.isEverythingVisible))
+                    continuation.resume(
+                        returning: (
+                            [applier.accountIndex, applier.accessIndex, applier.policyIndex],
+                            applier.isEverythingVisible
+                        ))
                 }
             }
             applier.install(directory.image) { _ in }

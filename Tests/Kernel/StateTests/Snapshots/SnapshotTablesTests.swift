@@ -38,14 +38,20 @@ struct SnapshotTablesTests {
     private func image(_ tables: [String], _ rows: [Row] = []) throws -> [UInt8] {
         let position = MachinePosition.initial.snapshotPosition
         let writer = try SnapshotWriter(
-            to: SnapshotOutput(path: directory.image), keyring: keyring, scope: StoreFixture.scope, position: position, level: .v0_2,
+            to: SnapshotOutput(path: directory.image), keyring: keyring, scope: StoreFixture.scope, position: position,
+            level: .v0_2,
             tables: tables,
             attachment: []
         ) { false }
-        let identity = StateStore.identity(clusterID: keyring.clusterID, scope: StoreFixture.scope) + [("format", "\(FeatureLevel.v0_2.format)")]
+        let identity =
+            StateStore.identity(clusterID: keyring.clusterID, scope: StoreFixture.scope) + [
+                ("format", "\(FeatureLevel.v0_2.format)")
+            ]
         let meta = tables.firstIndex(of: "meta") ?? 0
         let all = rows + identity.sorted { $0.what < $1.what }.map { (meta, Array($0.what.utf8), Array($0.value.utf8)) }
-        for row in all.sorted(by: { $0.table < $1.table }) { try writer.add(table: row.table, key: row.key.span.bytes, value: row.value.span.bytes) }
+        for row in all.sorted(by: { $0.table < $1.table }) {
+            try writer.add(table: row.table, key: row.key.span.bytes, value: row.value.span.bytes)
+        }
         _ = try writer.finish()
         return try content(of: directory.image)
     }
@@ -55,14 +61,21 @@ struct SnapshotTablesTests {
         let file = try directory.file(try image(["values", "meta", "accounts"], [(0, [1], [2]), (2, [3], [4])]))
         let target = try StoreFixture(keyring: keyring)
         let summary = try target.store.install(snapshot: file)
-        #expect(summary.tables.map(\.name) == ["values", "meta", "accounts"] && summary.tables.map(\.rowCount) == [1, 4, 1])
+        #expect(
+            summary.tables.map(\.name) == ["values", "meta", "accounts"] && summary.tables.map(\.rowCount) == [1, 4, 1])
         let rows = try target.dump().filter { $0.table != "meta" }
-        #expect(rows == [StateRow(table: "values", key: [1], value: [2]), StateRow(table: "accounts", key: [3], value: [4])])
+        #expect(
+            rows == [
+                StateRow(table: "values", key: [1], value: [2]), StateRow(table: "accounts", key: [3], value: [4]),
+            ])
     }
 
     @Test("an unknown or duplicate table is refused")
     func names() throws {
-        for (tables, what) in [(["meta", "other"], "it has a table 'other', which does not exist"), (["meta", "meta"], "it names a table twice")] {
+        for (tables, what) in [
+            (["meta", "other"], "it has a table 'other', which does not exist"),
+            (["meta", "meta"], "it names a table twice"),
+        ] {
             let file = try directory.file(try image(tables))
             let target = try StoreFixture(keyring: keyring)
             #expect(throws: SnapshotError.contradictory(what)) { try target.store.verify(snapshot: file) }

@@ -13,13 +13,17 @@ struct ChangeFeedTests {
 
     private let feed = ChangeFeed()
 
-    private func key(_ name: String, _ account: AccountID = StoreFixture.account) -> ResourceKey { ResourceKey(account: account, name: name) }
+    private func key(_ name: String, _ account: AccountID = StoreFixture.account) -> ResourceKey {
+        ResourceKey(account: account, name: name)
+    }
 
     private func filter(names: [String] = [], prefixes: [String] = []) -> ResourceFilter {
         ResourceFilter(names: names.map { key($0) }, prefixes: prefixes.map { key($0) })
     }
 
-    private func wait(for filter: ResourceFilter) throws -> (subscription: ChangeFeed.Subscription, heard: ReceivedNotices) {
+    private func wait(for filter: ResourceFilter) throws -> (
+        subscription: ChangeFeed.Subscription, heard: ReceivedNotices
+    ) {
         let subscription = feed.subscribe(to: filter, appliedIndex: 0)
         let heard = ReceivedNotices()
         #expect(feed.wait(subscription, after: 0) { news in heard.notices.withLock { $0.append(news) } } == nil)
@@ -46,7 +50,9 @@ struct ChangeFeedTests {
     @Test func `a change between a read and the wait is not missed`() throws {
         feed.recordChange(key("a"), at: 7)
         let subscription = feed.subscribe(to: filter(names: ["a"]), appliedIndex: 6)
-        #expect(feed.wait(subscription, after: 6) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 6, index: 7), "from before the subscription")
+        #expect(
+            feed.wait(subscription, after: 6) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 6, index: 7),
+            "from before the subscription")
         feed.recordChange(key("b"), at: 8)
         feed.recordChange(key("a"), at: 9)
         #expect(feed.wait(subscription, after: 7) { _ in } == ChangeFeed.ChangeNotice(unchangedThrough: 8, index: 9))

@@ -32,8 +32,11 @@ struct DamageTests {
                 try store.setLevel(.newest, in: &txn)
                 for (place, table) in store.tables.all.dropLast().enumerated() {
                     for _ in 0..<(round == 0 && place % 8 == 0 ? 60 : 2) {
-                        let key = (0..<Int.random(in: 1...40, using: &random)).map { _ in UInt8.random(in: 0...3, using: &random) }
-                        let value = [UInt8](repeating: UInt8(round), count: Int.random(in: 0..<50, using: &random) == 0 ? 5_000 : 90)
+                        let key = (0..<Int.random(in: 1...40, using: &random)).map { _ in
+                            UInt8.random(in: 0...3, using: &random)
+                        }
+                        let value = [UInt8](
+                            repeating: UInt8(round), count: Int.random(in: 0..<50, using: &random) == 0 ? 5_000 : 90)
                         try table.raw.put(key.span.bytes, value.span.bytes, in: &txn)
                     }
                 }
@@ -43,7 +46,9 @@ struct DamageTests {
         }
     }
 
-    private func open() throws -> StateStore { try data.openStore(keyring: keyring, region: "eu-north-1", schema: .shipped) }
+    private func open() throws -> StateStore {
+        try data.openStore(keyring: keyring, region: "eu-north-1", schema: .shipped)
+    }
 
     private func damaged(_ random: inout SplitMix) throws -> [UInt8] {
         var bytes = try #require(files.last)
@@ -85,7 +90,9 @@ struct DamageTests {
             #expect(contents.suffix(2).contains(rows), "seed \(seed)")
             let added = StateRow(table: "secrets", key: [0xFF], value: [UInt8](repeating: 1, count: 9_000))
             for _ in 0..<2 {
-                try store.environment.write { txn in try store.tables.all[0].raw.put(added.key.span.bytes, added.value.span.bytes, in: &txn) }
+                try store.environment.write { txn in
+                    try store.tables.all[0].raw.put(added.key.span.bytes, added.value.span.bytes, in: &txn)
+                }
             }
             rows.insert(added, at: rows.count { $0.table == "secrets" })
             #expect(try store.dump() == rows, "seed \(seed)")

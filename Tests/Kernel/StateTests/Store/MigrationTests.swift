@@ -18,10 +18,14 @@ struct MigrationTests {
     /// Returns a test migration that prepends `mark` to each policy that starts with `old`.
     private static func marking(_ mark: String, over old: String) -> Migration {
         Migration(level: .v0_2, table: "policies") { key, transition, txn in
-            guard let text = try transition.store.open(transition.tables.policies, key: key.span.bytes, in: txn), text.starts(with: old.utf8) else {
+            guard let text = try transition.store.open(transition.tables.policies, key: key.span.bytes, in: txn),
+                text.starts(with: old.utf8)
+            else {
                 return
             }
-            try transition.seal(transition.tables.policies, key: key.span.bytes, plaintext: (Array(mark.utf8) + text).span.bytes, in: &txn)
+            try transition.seal(
+                transition.tables.policies, key: key.span.bytes, plaintext: (Array(mark.utf8) + text).span.bytes,
+                in: &txn)
         }
     }
     private static let one = marking("1", over: "{")
@@ -34,7 +38,8 @@ struct MigrationTests {
     /// Returns a mutation with a fixed ID, so that it is identical on every node.
     private func mutation(_ number: UInt64, _ command: Command) -> Mutation {
         Mutation(
-            id: ProposalID(high: 1, low: number), account: StoreFixture.account, at: StoreFixture.start, keyTerm: keyring.currentTerm,
+            id: ProposalID(high: 1, low: number), account: StoreFixture.account, at: StoreFixture.start,
+            keyTerm: keyring.currentTerm,
             command: command)
     }
 
@@ -51,13 +56,16 @@ struct MigrationTests {
     }
 
     private func step(_ fixture: StoreFixture, at index: UInt64) throws {
-        try fixture.store.environment.write { txn in _ = try fixture.store.apply(mutation(index, .migrate), at: index, in: &txn) }
+        try fixture.store.environment.write { txn in
+            _ = try fixture.store.apply(mutation(index, .migrate), at: index, in: &txn)
+        }
     }
 
     /// Counts the policies that start with `marks`.
     private func marked(_ fixture: StoreFixture, _ marks: String = "1") throws -> Int {
         try fixture.dump().filter { $0.table == "policies" }.count { row in
-            try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes).starts(with: (marks + "{").utf8)
+            try keyring.openRecord(row.value.span.bytes, table: row.table, key: row.key.span.bytes).starts(
+                with: (marks + "{").utf8)
         }
     }
 
@@ -133,8 +141,12 @@ struct MigrationTests {
 
     @Test("a release supports the levels up to its own")
     func releases() {
-        #expect(FeatureLevel.v0_1.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.9"))
-        #expect(FeatureLevel.v0_2.isKnown(to: "0.2.0") && FeatureLevel.v0_2.isKnown(to: "0.10.0") && FeatureLevel.v0_2.isKnown(to: "1.0.0"))
+        #expect(
+            FeatureLevel.v0_1.isKnown(to: "0.1.0") && !FeatureLevel.v0_2.isKnown(to: "0.1.0")
+                && !FeatureLevel.v0_2.isKnown(to: "0.1.9"))
+        #expect(
+            FeatureLevel.v0_2.isKnown(to: "0.2.0") && FeatureLevel.v0_2.isKnown(to: "0.10.0")
+                && FeatureLevel.v0_2.isKnown(to: "1.0.0"))
         #expect(FeatureLevel.newest.release != nil)
         let unknown = FeatureLevel(rawValue: FeatureLevel.newest.rawValue + 1)
         #expect(unknown.release == nil && !unknown.isKnown(to: "9.0.0"))

@@ -18,7 +18,9 @@ import struct Raft.NodeID
 
 /// Tests key rotation on a store with a keyring file. The simulated leader does not wait for other nodes.
 final class RekeyingTests {
-    private let path = FileManager.default.temporaryDirectory.appendingPathComponent("keyring-" + Keyring.randomIdentifier()).path
+    private let path = FileManager.default.temporaryDirectory.appendingPathComponent(
+        "keyring-" + Keyring.randomIdentifier()
+    ).path
     private let keyring = Keyring.forTesting()
     /// The keyring of a proposer that has not seen any key rotation.
     private let oldKeys: Keyring
@@ -50,15 +52,20 @@ final class RekeyingTests {
 
     private func advance() throws -> Outcome { try fixture.advanceRekeying() }
 
-    private func rotate(until isReached: (Rekeying) -> Bool = { $0.phase == .idle }) throws { try fixture.rekey(keyFile: path, until: isReached) }
+    private func rotate(until isReached: (Rekeying) -> Bool = { $0.phase == .idle }) throws {
+        try fixture.rekey(keyFile: path, until: isReached)
+    }
 
     private func sweepAll() throws { try rotate { $0.phase == .rewrapping && $0.sweep == nil } }
 
     @Test func everyTableIsSweptOrHasNothingEncrypted() {
         let plain = [
-            "listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta", "parameterCounts", "parameterPolicies",
+            "listing", "deletions", "dated", "deliveries", "alarms", "proposals", "proposalOrder", "meta",
+            "parameterCounts", "parameterPolicies",
         ]
-        #expect((fixture.store.schema.sweeps.map(\.table.name) + plain).sorted() == fixture.store.tables.all.map(\.name).sorted())
+        #expect(
+            (fixture.store.schema.sweeps.map(\.table.name) + plain).sorted()
+                == fixture.store.tables.all.map(\.name).sorted())
     }
 
     @Test func anotherNodeReachesTheSameRows() throws {
@@ -67,7 +74,9 @@ final class RekeyingTests {
         try rotate { $0.phase == .spreading }
         let exported = keyring.exportForMember()
         let adopted = oldKeys.copy()
-        #expect(throws: KeyringError.notAuthentic) { try Keyring.forTesting().importKeys(exported, term: 2, at: self.path) }
+        #expect(throws: KeyringError.notAuthentic) {
+            try Keyring.forTesting().importKeys(exported, term: 2, at: self.path)
+        }
         #expect(throws: KeyringError.notAuthentic) { try adopted.importKeys(exported, term: 3, at: self.path) }
         try adopted.importKeys(exported, term: 2, at: path)
         try rotate()
@@ -88,14 +97,20 @@ final class RekeyingTests {
 
     @Test func aLateAccessKeyReopensTheSweep() throws {
         try sweepAll()
-        let wrapped = Data(oldKeys.wrapCredential(.random(count: 40), accessKeyID: "K", account: account)).base64EncodedString()
-        let row = ChangeIdentities.Row(key: [2, 97], content: Array(#"{"accessKeys":[{"id":"K","wrappedSecret":"\#(wrapped)"}]}"#.utf8))
+        let wrapped = Data(oldKeys.wrapCredential(.random(count: 40), accessKeyID: "K", account: account))
+            .base64EncodedString()
+        let row = ChangeIdentities.Row(
+            key: [2, 97], content: Array(#"{"accessKeys":[{"id":"K","wrappedSecret":"\#(wrapped)"}]}"#.utf8))
         let revision = try #require(try fixture.store.identities(of: StoreFixture.account, after: 0)).revision
-        try fixture.apply(.changeIdentities(ChangeIdentities(basis: AccessBasis(account: StoreFixture.account, revision: revision), rows: [row])))
+        try fixture.apply(
+            .changeIdentities(
+                ChangeIdentities(basis: AccessBasis(account: StoreFixture.account, revision: revision), rows: [row])))
         let written = fixture.index
         try rotate()
-        let changed = try #require(try fixture.store.identities(of: StoreFixture.account, after: written)?.changed.first)
-        let renewed = try #require(ChangeIdentities.Row(key: changed.key, content: changed.content).wrappedSecrets.first)
+        let changed = try #require(
+            try fixture.store.identities(of: StoreFixture.account, after: written)?.changed.first)
+        let renewed = try #require(
+            ChangeIdentities.Row(key: changed.key, content: changed.content).wrappedSecrets.first)
         let secret = try keyring.unwrapCredential(renewed.span.bytes, accessKeyID: "K", account: account)
         #expect(secret.count == 40)
     }
@@ -116,7 +131,8 @@ final class RekeyingTests {
         let store = fixture.store
         let index = fixture.index + 1
         #expect(throws: RetiredEntry.self) { try store.openMutation(entry) }
-        let applier = Applier(stateMachine: store, appliedIndex: fixture.index, logger: Logger(label: "test"), fatal: { _ in })
+        let applier = Applier(
+            stateMachine: store, appliedIndex: fixture.index, logger: Logger(label: "test"), fatal: { _ in })
         applier.enqueue([Applier.Entry(index: index, term: 0, content: .sealed(entry), byteCount: entry.count)])
         applier.close()
         #expect(try slow.apply(slow.store.openMutation(entry)) == .failed(.expired))
@@ -136,7 +152,9 @@ final class RekeyingTests {
 
     @Test func outdatedCommandsAreRefused() throws {
         try rotate { $0.phase == .spreading }
-        for command in [RekeyCommand.reserve(term: 2), .sweep(.regions), .advance(from: try state.since - 1, nextNode: NodeID(2))] {
+        for command in [
+            RekeyCommand.reserve(term: 2), .sweep(.regions), .advance(from: try state.since - 1, nextNode: NodeID(2)),
+        ] {
             #expect(try fixture.apply(.rekey(command)) == .failed(.expired))
         }
         _ = try fixture.createToken("t")
@@ -148,7 +166,9 @@ final class RekeyingTests {
 
     private func sessionKeys() throws -> SessionKeys { try fixture.store.sessionKeys().keys }
 
-    private func requestSessionKeyRotation(endsSessions: Bool = false) throws { try fixture.apply(.rekey(.requestWithSessionKey(endsSessions: endsSessions))) }
+    private func requestSessionKeyRotation(endsSessions: Bool = false) throws {
+        try fixture.apply(.rekey(.requestWithSessionKey(endsSessions: endsSessions)))
+    }
 
     @Test func anAutomaticRotationKeepsTheSessionKey() throws {
         try rotate()
@@ -220,7 +240,8 @@ final class RekeyingTests {
         keys.retired = [.init(key: .init(number: 1, seed: [10]), signedUntil: Timestamp(millisecondsSince1970: 6))]
         keys.requestNewKey(afterTerm: 7, endsSessions: true)
         let parts: [[UInt8]] = [
-            [1], [0, 0, 0, 2, 1, 20], [1, 0, 0, 0, 3, 1, 30], [1, 0, 0, 0, 1, 1, 10], [0, 0, 0, 0, 0, 0, 0, 6], [1, 0, 0, 0, 7, 1],
+            [1], [0, 0, 0, 2, 1, 20], [1, 0, 0, 0, 3, 1, 30], [1, 0, 0, 0, 1, 1, 10], [0, 0, 0, 0, 0, 0, 0, 6],
+            [1, 0, 0, 0, 7, 1],
         ]
         let row = keys.encode()
         let decoded = try SessionKeys(decoding: row.span.bytes)
@@ -230,7 +251,9 @@ final class RekeyingTests {
     @Test func commandsAndStateHaveAFixedEncoding() throws {
         func long(_ last: UInt8) -> [UInt8] { [0, 0, 0, 0, 0, 0, 0, last] }
         var commands: [UInt8] = []
-        for command in [RekeyCommand.request, .reserve(term: 7), .sweep(.secrets), .advance(from: 8, nextNode: NodeID(9))] { commands.write(command) }
+        for command in [
+            RekeyCommand.request, .reserve(term: 7), .sweep(.secrets), .advance(from: 8, nextNode: NodeID(9)),
+        ] { commands.write(command) }
         #expect(commands == Array([[1], [2, 0, 0, 0, 7], [3, 16], [4], long(8), long(9)].joined()))
 
         var state = Rekeying()
@@ -244,7 +267,9 @@ final class RekeyingTests {
         state.finishedAt = Timestamp(millisecondsSince1970: 6)
         var row: [UInt8] = []
         state.encode(to: &row)
-        let parts: [[UInt8]] = [[1, 3], long(9), [0, 0, 0, 3, 0, 0, 0, 2], long(5), [1, 5, 1, 7], long(4), [1, 1, 120, 0, 1], long(6)]
+        let parts: [[UInt8]] = [
+            [1, 3], long(9), [0, 0, 0, 3, 0, 0, 0, 2], long(5), [1, 5, 1, 7], long(4), [1, 1, 120, 0, 1], long(6),
+        ]
         let decoded = try Rekeying(decoding: row.span.bytes)
         #expect(row == Array(parts.joined()) && decoded == state)
 

@@ -17,7 +17,8 @@ import Testing
         do throws(BrokenRule) {
             for (index, event) in events.enumerated() {
                 switch event {
-                case .applied(let reply, let isRepeated): try tracker.applied(id, at: LogIndex(UInt64(index + 1)), reply, isRepeated: isRepeated)
+                case .applied(let reply, let isRepeated):
+                    try tracker.applied(id, at: LogIndex(UInt64(index + 1)), reply, isRepeated: isRepeated)
                 case .answered(let answer): try tracker.answered(id, answer)
                 }
             }
@@ -42,7 +43,9 @@ import Testing
         let expired = Event.applied(.expired, isRepeated: false)
         #expect(brokenRule([done, expired, .applied(.expired, isRepeated: true)]) == nil)
         #expect(brokenRule([expired, .answered(.success(.expired))]) == nil)
-        #expect(brokenRule([done, expired, .answered(.success(.written))]) == nil, "a lagging node answers from the first copy")
+        #expect(
+            brokenRule([done, expired, .answered(.success(.written))]) == nil,
+            "a lagging node answers from the first copy")
         #expect(brokenRule([expired, done, done]) == "V12")
     }
 
@@ -53,7 +56,9 @@ import Testing
         #expect(brokenRule([.answered(.success(.written))]) == "V11")
     }
 
-    @Test("a proposal reported as not applied is never applied", arguments: [.unavailable, .overloaded, .stopping] as [ProposalFailure])
+    @Test(
+        "a proposal reported as not applied is never applied",
+        arguments: [.unavailable, .overloaded, .stopping] as [ProposalFailure])
     func notApplied(failure: ProposalFailure) {
         #expect(brokenRule([.answered(.failure(failure)), .applied(.expired, isRepeated: false)]) == nil)
         #expect(brokenRule([.answered(.failure(failure)), done]) == "V27")

@@ -15,12 +15,14 @@ import Testing
         _ number: Int, _ kind: ClientOperation.Kind, _ outcome: ClientOperation.Outcome? = nil, at time: UInt64 = 0
     ) -> ClientOperation {
         ClientOperation(
-            number: number, client: number, key: Self.key, kind: kind, begin: .zero, end: outcome == nil ? nil : VirtualTime(nanoseconds: time),
+            number: number, client: number, key: Self.key, kind: kind, begin: .zero,
+            end: outcome == nil ? nil : VirtualTime(nanoseconds: time),
             outcome: outcome, proposal: kind == .get ? nil : id(number))
     }
 
     private func apply(
-        _ action: RegisterCommand.Action, by number: Int, at index: UInt64, _ reply: CommandReply = .written, to tracker: inout ClientHistoryTracker
+        _ action: RegisterCommand.Action, by number: Int, at index: UInt64, _ reply: CommandReply = .written,
+        to tracker: inout ClientHistoryTracker
     ) throws(BrokenRule) {
         let command = RegisterCommand(id: id(number), basis: 1, key: Self.key, action: action)
         try tracker.applied(command, at: LogIndex(index), .command(id(number), reply, isRepeated: false))
@@ -49,7 +51,9 @@ import Testing
         }
     }
 
-    private func read(_ tracker: inout ClientHistoryTracker, at index: UInt64, value: UInt64, returned: UInt64) throws(BrokenRule) {
+    private func read(_ tracker: inout ClientHistoryTracker, at index: UInt64, value: UInt64, returned: UInt64)
+        throws(BrokenRule)
+    {
         tracker.invoked(operation(2, .get))
         try tracker.readServed(operation(2, .get), applied: LogIndex(index)) { _ in value }
         try tracker.finished(operation(2, .get, .read(returned)))
@@ -58,14 +62,23 @@ import Testing
     @Test func acknowledgedIsApplied() {
         #expect(
             brokenRuleAfterWrite { tracker throws(BrokenRule) in
-                try tracker.checkFinalHistory([operation(1, .put(10), .written), operation(2, .put(11), .failed), operation(3, .put(12), .unknown)])
+                try tracker.checkFinalHistory([
+                    operation(1, .put(10), .written), operation(2, .put(11), .failed), operation(3, .put(12), .unknown),
+                ])
             } == nil)
-        #expect(brokenRule { tracker throws(BrokenRule) in try tracker.finished(operation(1, .put(10), .written)) } == "V11")
-        #expect(brokenRule { tracker throws(BrokenRule) in try tracker.checkFinalHistory([operation(1, .put(10), .written)]) } == "V11")
+        #expect(
+            brokenRule { tracker throws(BrokenRule) in try tracker.finished(operation(1, .put(10), .written)) } == "V11"
+        )
+        #expect(
+            brokenRule { tracker throws(BrokenRule) in try tracker.checkFinalHistory([operation(1, .put(10), .written)])
+            } == "V11")
     }
 
     @Test func failedIsNotApplied() {
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try tracker.checkFinalHistory([operation(1, .put(10), .failed)]) } == "V27")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try tracker.checkFinalHistory([operation(1, .put(10), .failed)])
+            } == "V27")
         // One attempt reported a mismatch, although another attempt wrote the value.
         #expect(
             brokenRuleAfterWrite { tracker throws(BrokenRule) in
@@ -81,16 +94,26 @@ import Testing
                 try apply(put(10), by: 3, at: 15, .recognized, to: &tracker)
                 try read(&tracker, at: 15, value: 11, returned: 11)
             } == nil)
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(put(10), by: 3, at: 15, to: &tracker) } == "V13")
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(put(11), by: 3, at: 15, .recognized, to: &tracker) } == "V13")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(put(10), by: 3, at: 15, to: &tracker) }
+                == "V13")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try apply(put(11), by: 3, at: 15, .recognized, to: &tracker)
+            } == "V13")
         // The same value arrives with a different token.
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(.put(10, token: 4), by: 3, at: 15, to: &tracker) } == "V12")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try apply(.put(10, token: 4), by: 3, at: 15, to: &tracker)
+            } == "V12")
     }
 
     @Test("every reply matches the register's value at that point")
     func repliesFollowTheRegister() {
         func compareAndSet(_ expected: UInt64, _ reply: CommandReply) -> String? {
-            brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(.compareAndSet(expected: expected, new: 20), by: 2, at: 14, reply, to: &tracker) }
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try apply(.compareAndSet(expected: expected, new: 20), by: 2, at: 14, reply, to: &tracker)
+            }
         }
         #expect(compareAndSet(10, .written) == nil)
         #expect(compareAndSet(9, .mismatch(10)) == nil)
@@ -100,7 +123,10 @@ import Testing
         #expect(compareAndSet(10, .mismatch(10)) == "V13")
         #expect(compareAndSet(9, .mismatch(11)) == "V13")
         // A put is unconditional, so it cannot mismatch.
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try apply(put(11), by: 2, at: 14, .mismatch(10), to: &tracker) } == "V13")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try apply(put(11), by: 2, at: 14, .mismatch(10), to: &tracker)
+            } == "V13")
     }
 
     @Test("a mismatch leaves the register unchanged")
@@ -113,14 +139,20 @@ import Testing
     }
 
     @Test func freshReads() {
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 13, value: 10, returned: 10) } == nil)
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 12, value: 0, returned: 0) } == "V14")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 13, value: 10, returned: 10) }
+                == nil)
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 12, value: 0, returned: 0) }
+                == "V14")
     }
 
     @Test("a state reported as current includes all earlier acknowledged writes")
     func age() {
         func isCurrent(_ index: UInt64, asOf time: UInt64) -> String? {
-            brokenRuleAfterWrite { tracker throws(BrokenRule) in try tracker.checkIsCurrent(LogIndex(index), asOf: VirtualTime(nanoseconds: time)) }
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in
+                try tracker.checkIsCurrent(LogIndex(index), asOf: VirtualTime(nanoseconds: time))
+            }
         }
         #expect(isCurrent(13, asOf: 101) == nil)
         #expect(isCurrent(12, asOf: 100) == nil)
@@ -134,8 +166,12 @@ import Testing
                 try apply(put(10), by: 1, at: 13, to: &tracker)
                 try read(&tracker, at: 12, value: 0, returned: 0)
             } == nil)
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 14, value: 11, returned: 11) } == "V13")
-        #expect(brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 14, value: 10, returned: 12) } == "V13")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 14, value: 11, returned: 11) }
+                == "V13")
+        #expect(
+            brokenRuleAfterWrite { tracker throws(BrokenRule) in try read(&tracker, at: 14, value: 10, returned: 12) }
+                == "V13")
     }
 
     @Test func writesFollowRealTime() {

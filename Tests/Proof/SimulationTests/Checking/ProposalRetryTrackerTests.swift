@@ -40,7 +40,9 @@ import Testing
         #expect(!canIdle(sweeps: 3))
     }
 
-    @Test("a refused or lost proposal must be retried soon", arguments: [.refused(.transferring), .unknown] as [ProposalResult.Outcome])
+    @Test(
+        "a refused or lost proposal must be retried soon",
+        arguments: [.refused(.transferring), .unknown] as [ProposalResult.Outcome])
     mutating func again(outcome: ProposalResult.Outcome) {
         propose(1)
         #expect(canIdle(sweeps: 50))

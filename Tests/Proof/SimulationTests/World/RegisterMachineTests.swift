@@ -10,7 +10,9 @@ import Testing
 
     private func empty() -> RegisterMachine { RegisterMachine(membership: Self.founding, memory: Self.memory) }
 
-    private func command(_ number: UInt64, key: UInt64 = 0, basis: UInt64 = 1, _ action: RegisterCommand.Action) -> RegisterCommand {
+    private func command(_ number: UInt64, key: UInt64 = 0, basis: UInt64 = 1, _ action: RegisterCommand.Action)
+        -> RegisterCommand
+    {
         RegisterCommand(id: ProposalID(high: 1, low: number), basis: basis, key: key, action: action)
     }
 
@@ -45,7 +47,8 @@ import Testing
 
     @Test func putsAndComparesAndSets() {
         let (machine, replies, _) = machine([
-            put(1, 10), command(2, .compareAndSet(expected: 10, new: 11)), command(3, basis: 2, .compareAndSet(expected: 10, new: 12)),
+            put(1, 10), command(2, .compareAndSet(expected: 10, new: 11)),
+            command(3, basis: 2, .compareAndSet(expected: 10, new: 12)),
             put(4, key: 5, basis: 3, 13),
         ])
         #expect(replies == [.written, .written, .mismatch(11), .written])
@@ -54,7 +57,10 @@ import Testing
 
     @Test("commands round-trip through their encoding", arguments: [0, 1, 300])
     func encoding(padding: Int) {
-        let commands = [command(7, key: 9, basis: 3, .put(1 << 60, token: 2)), command(8, key: 8, .compareAndSet(expected: 1, new: .max))]
+        let commands = [
+            command(7, key: 9, basis: 3, .put(1 << 60, token: 2)),
+            command(8, key: 8, .compareAndSet(expected: 1, new: .max)),
+        ]
         for command in commands { #expect(RegisterCommand(command.encoded(padding: padding), level: 1) == command) }
         #expect(RegisterCommand([], level: 1) == nil)
         #expect(RegisterCommand([UInt8](repeating: 9, count: 60), level: 1) == nil)
@@ -88,7 +94,9 @@ import Testing
 
     // MARK: Snapshots
 
-    private var sample: RegisterMachine { machine([put(1, 10), put(2, key: 3, 20), command(3, key: 1, .compareAndSet(expected: 7, new: 8))]).0 }
+    private var sample: RegisterMachine {
+        machine([put(1, 10), put(2, key: 3, 20), command(3, key: 1, .compareAndSet(expected: 7, new: 8))]).0
+    }
 
     @Test func aSnapshotRestoresTheWholeState() throws {
         let image = sample.image(maker: NodeID(2))
@@ -101,7 +109,9 @@ import Testing
     @Test("a truncated snapshot is refused")
     func truncatedSnapshot() {
         let image = sample.image(maker: NodeID(1))
-        for count in 0..<image.count { #expect(RegisterMachine(image: Array(image.prefix(count)), memory: Self.memory) == nil) }
+        for count in 0..<image.count {
+            #expect(RegisterMachine(image: Array(image.prefix(count)), memory: Self.memory) == nil)
+        }
     }
 
     @Test(
@@ -120,7 +130,8 @@ import Testing
     @Test("different remembered proposals give different hashes")
     func hashOfProposals() throws {
         var whole = sample
-        var bare = try #require(RegisterMachine(image: whole.image(maker: NodeID(1), leavesOutProposals: true), memory: Self.memory))
+        var bare = try #require(
+            RegisterMachine(image: whole.image(maker: NodeID(1), leavesOutProposals: true), memory: Self.memory))
         #expect(bare != whole)
         let next = entry(put(9, basis: 4, 11), at: whole.applied.index.next)
         _ = whole.apply(next, level: 1)
@@ -144,8 +155,12 @@ import Testing
         var machine = empty()
         let next = Membership(voters: [NodeID(1), NodeID(2)], learners: [NodeID(3)], generation: 1, featureLevel: 1)
         #expect(machine.apply(Entry(id: EntryID(term: Term(1), index: LogIndex(1)), body: .noop), level: 1) == .nothing)
-        #expect(machine.apply(Entry(id: EntryID(term: Term(1), index: LogIndex(2)), body: .membership(next)), level: 1) == .nothing)
+        #expect(
+            machine.apply(Entry(id: EntryID(term: Term(1), index: LogIndex(2)), body: .membership(next)), level: 1)
+                == .nothing)
         #expect(machine.membership == MembershipRecord(index: LogIndex(2), membership: next))
-        #expect(RegisterMachine(image: machine.image(maker: NodeID(1)), memory: Self.memory)?.membership == machine.membership)
+        #expect(
+            RegisterMachine(image: machine.image(maker: NodeID(1)), memory: Self.memory)?.membership
+                == machine.membership)
     }
 }

@@ -10,11 +10,13 @@ enum ExampleSessions {
     static let user = Principal.User(id: "AIDAEXAMPLEEXAMPLE222", name: "bob", path: "/staff/")
 
     static func masterKey(_ number: UInt32 = 7) -> SessionTokens.MasterKey {
-        SessionTokens.MasterKey(number: number, bytes: SecretBytes(count: 32) { for i in $0.indices { $0[i] = UInt8(i) ^ UInt8(number) } })
+        SessionTokens.MasterKey(
+            number: number, bytes: SecretBytes(count: 32) { for i in $0.indices { $0[i] = UInt8(i) ^ UInt8(number) } })
     }
 
     static func tokens(
-        _ number: UInt32 = 7, earlier: [UInt32] = [], cluster: String = "0123456789abcdef0123456789abcdef", region: String = "us-east-1"
+        _ number: UInt32 = 7, earlier: [UInt32] = [], cluster: String = "0123456789abcdef0123456789abcdef",
+        region: String = "us-east-1"
     ) -> SessionTokens {
         SessionTokens(masterKey: masterKey(number), others: earlier.map(masterKey), cluster: cluster, region: region)
     }
@@ -35,7 +37,8 @@ enum ExampleSessions {
         session.sourceIdentity = "alice"
         session.isChained = true
         session.webIdentity = .init(
-            provider: "arn:aws:iam::123456789012:oidc-provider/oidc.example.com/id/ABC", subject: "system:serviceaccount:ns:app",
+            provider: "arn:aws:iam::123456789012:oidc-provider/oidc.example.com/id/ABC",
+            subject: "system:serviceaccount:ns:app",
             audience: "sts.amazonaws.com")
         return session
     }()
@@ -48,7 +51,8 @@ enum ExampleSessions {
     }()
 
     static let all: [Session] = [
-        full, withAccessKey, session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "s"), session(.root), session(.user(user)),
+        full, withAccessKey, session(.role(id: "AROAEXAMPLEEXAMPLE222", name: "App"), name: "s"), session(.root),
+        session(.user(user)),
         session(.federatedUser(of: user), name: "eve"), session(.federatedUser(of: nil), name: "eve"),
     ]
 }

@@ -7,7 +7,8 @@ struct RunnerClaimTests {
     @Test(arguments: [ExampleSessions.full, ExampleSessions.withAccessKey])
     func `a claim is encoded after all existing token fields`(_ plain: Session) throws {
         var session = plain
-        session.runnerClaim = .init(account: "123456789012", number: 0x0102_0304_0506_0708, nonce: 0x1112_1314_1516_1718)
+        session.runnerClaim = .init(
+            account: "123456789012", number: 0x0102_0304_0506_0708, nonce: 0x1112_1314_1516_1718)
         var before = [UInt8]()
         var bytes = [UInt8]()
         plain.encode(to: &before)

@@ -10,9 +10,11 @@ struct TemporaryKeyTests {
 
     init() throws {
         let tokens = tokens
-        credentials = try tokens.issue(ExampleSessions.full, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
+        credentials = try tokens.issue(
+            ExampleSessions.full, in: Example.account, accessKeyID: ExampleSessions.accessKeyID)
         let longTerm = Example.key()
-        verifier = RequestVerifier(region: "us-east-1", service: "secretsmanager", acceptsPresigned: true) { id, token in
+        verifier = RequestVerifier(region: "us-east-1", service: "secretsmanager", acceptsPresigned: true) {
+            id, token in
             id == longTerm.id ? longTerm : token.flatMap { tokens.open($0, of: id) }
         }
     }
@@ -21,7 +23,9 @@ struct TemporaryKeyTests {
         NaiveSigner(keyID: credentials.accessKeyID, secret: credentials.secret.text)
     }
 
-    private func signed(_ signer: NaiveSigner, token: String?, changing change: (inout WireRequest) -> Void = { _ in }) -> WireRequest {
+    private func signed(_ signer: NaiveSigner, token: String?, changing change: (inout WireRequest) -> Void = { _ in })
+        -> WireRequest
+    {
         var request = Example.request
         request["X-Amz-Security-Token"] = token
         var signed = signer.sign(request)
@@ -37,7 +41,8 @@ struct TemporaryKeyTests {
     private let unknown = ["UnrecognizedClientException", "The security token included in the request is invalid."]
 
     @Test func `a request with its session token is accepted, in the header and in the query`() throws {
-        let principal = Principal(.session(ExampleSessions.full), in: Example.account, accessKeyID: credentials.accessKeyID)
+        let principal = Principal(
+            .session(ExampleSessions.full), in: Example.account, accessKeyID: credentials.accessKeyID)
         #expect(verifier.verdict(signed(signer, token: credentials.sessionToken)) == .accepted(principal))
 
         var request = Example.request
@@ -46,7 +51,9 @@ struct TemporaryKeyTests {
         #expect(verifier.verdict(signer.presign(request, parameters: token)) == .accepted(principal))
         request["X-Amz-Security-Token"] = credentials.sessionToken
         #expect(verifier.verdict(signer.presign(request)) == .accepted(principal))
-        #expect(verifier.verdict(signer.presign(request, parameters: token)).failure == .refused(.repeatedParameter("X-Amz-Security-Token")))
+        #expect(
+            verifier.verdict(signer.presign(request, parameters: token)).failure
+                == .refused(.repeatedParameter("X-Amz-Security-Token")))
     }
 
     @Test func `a token that does not belong to the key is refused`() throws {
@@ -70,7 +77,8 @@ struct TemporaryKeyTests {
         thief.secret = Example.secret
         #expect(verifier.verdict(signed(thief, token: credentials.sessionToken)).failure == .signatureMismatch)
         let late = SigningTime(secondsSince1970: ExampleSessions.expiresAt)
-        #expect(verifier.verdict(signed(thief, at: late), now: late.secondsSince1970 * 1000).failure == .signatureMismatch)
+        #expect(
+            verifier.verdict(signed(thief, at: late), now: late.secondsSince1970 * 1000).failure == .signatureMismatch)
     }
 
     @Test func `a token must be signed`() {

@@ -10,7 +10,10 @@ enum WebIdentityVerdict: Equatable {
     var identity: WebIdentity? { if case .accepted(let identity) = self { identity } else { nil } }
     var message: String? { if case .refused(_, let message) = self { message } else { nil } }
 
-    init(_ token: String, keys: String = TokenMaker.keys, audiences: [String] = ["other", "sts.amazonaws.com"], now: Int64 = TokenMaker.now) throws {
+    init(
+        _ token: String, keys: String = TokenMaker.keys, audiences: [String] = ["other", "sts.amazonaws.com"],
+        now: Int64 = TokenMaker.now
+    ) throws {
         let keys = try JSONWebKeySet(keys)
         do throws(WebIdentityFailure) {
             self = .accepted(try WebIdentityToken(token, now: now).verify(by: keys, audiences: audiences))

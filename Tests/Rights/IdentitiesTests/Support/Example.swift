@@ -7,7 +7,8 @@ enum Example {
     static let account = "123456789012"
     static let now: Int64 = 1_700_000_000
 
-    static let allowRead = #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"secretsmanager:GetSecretValue","Resource":"*"}]}"#
+    static let allowRead =
+        #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"secretsmanager:GetSecretValue","Resource":"*"}]}"#
     static let allowAll = #"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"#
     static let denyAll = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
     static let trustService = trust(#"{"Service":"ec2.amazonaws.com"}"#)
@@ -19,7 +20,8 @@ enum Example {
     /// Returns a document with exactly `count` characters that count toward quotas.
     static func document(ofCharacters count: Int) -> String {
         let shell = #"{"Version":"2012-10-17","Statement":[{"Sid":"","Effect":"Allow","Action":"*","Resource":"*"}]}"#
-        return shell.replacing(#""Sid":"""#, with: #""Sid":"\#(String(repeating: "a", count: count - shell.utf8.count))""#)
+        return shell.replacing(
+            #""Sid":"""#, with: #""Sid":"\#(String(repeating: "a", count: count - shell.utf8.count))""#)
     }
 
     static func arn(_ rest: String) -> String { "arn:aws:iam::\(account):\(rest)" }
@@ -31,7 +33,9 @@ enum Example {
 struct IDSource {
     private var count: UInt64 = 0
 
-    mutating func next(_ prefix: UniqueID.Prefix) -> String { UniqueID.make(prefix, random: bytes(UniqueID.randomByteCount)) }
+    mutating func next(_ prefix: UniqueID.Prefix) -> String {
+        UniqueID.make(prefix, random: bytes(UniqueID.randomByteCount))
+    }
 
     mutating func nextAccessKey() -> String {
         AccessKeyID.make(prefix: .longTerm, account: Example.account, random: bytes(AccessKeyID.randomByteCount))
@@ -54,7 +58,8 @@ struct AccountFixture {
     }
 
     @discardableResult
-    mutating func user(_ name: String, path: String = "/", boundary: String? = nil, tags: [IAMTag] = []) throws -> User {
+    mutating func user(_ name: String, path: String = "/", boundary: String? = nil, tags: [IAMTag] = []) throws -> User
+    {
         try iam.createUser(name, path: path, boundary: boundary, tags: tags, id: ids.next(.user), at: Example.now)
     }
 
@@ -65,17 +70,22 @@ struct AccountFixture {
 
     @discardableResult
     mutating func role(
-        _ name: String, path: String = "/", trust: String = Example.trustService, description: String? = nil, boundary: String? = nil,
+        _ name: String, path: String = "/", trust: String = Example.trustService, description: String? = nil,
+        boundary: String? = nil,
         tags: [IAMTag] = []
     ) throws -> Role {
         try iam.createRole(
-            name, path: path, trustPolicy: trust, description: description, boundary: boundary, tags: tags, id: ids.next(.role), at: Example.now)
+            name, path: path, trustPolicy: trust, description: description, boundary: boundary, tags: tags,
+            id: ids.next(.role), at: Example.now)
     }
 
     /// - Returns: The ARN.
     @discardableResult
-    mutating func policy(_ name: String, path: String = "/", _ document: String = Example.allowRead, tags: [IAMTag] = []) throws -> String {
-        try iam.createPolicy(name, path: path, document: document, tags: tags, id: ids.next(.policy), at: Example.now).identity.arn
+    mutating func policy(
+        _ name: String, path: String = "/", _ document: String = Example.allowRead, tags: [IAMTag] = []
+    ) throws -> String {
+        try iam.createPolicy(name, path: path, document: document, tags: tags, id: ids.next(.policy), at: Example.now)
+            .identity.arn
     }
 
     @discardableResult
@@ -109,7 +119,9 @@ extension PageRequest {
 }
 
 /// Fetches all pages of a list. Returns the elements and the size of each page.
-func paginate<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>) throws -> (all: [Element], counts: [Int]) {
+func paginate<Element>(by count: Int, _ list: (PageRequest) throws -> Page<Element>) throws -> (
+    all: [Element], counts: [Int]
+) {
     var all: [Element] = []
     var counts: [Int] = []
     var marker: String?

@@ -29,7 +29,9 @@ struct RandomChanges {
 
     private mutating func holder() -> PolicyHolder { [.user(name()), .group(name()), .role(name())][randomIndex(3)] }
 
-    private mutating func policy() -> String { randomIndex(6) == 0 ? "arn:aws:iam::aws:policy/AdministratorAccess" : Example.arn("policy/\(name())") }
+    private mutating func policy() -> String {
+        randomIndex(6) == 0 ? "arn:aws:iam::aws:policy/AdministratorAccess" : Example.arn("policy/\(name())")
+    }
 
     private mutating func tags() -> [IAMTag] { (0..<randomIndex(3)).map { IAMTag(key: "k\($0)", value: name()) } }
 
@@ -63,7 +65,9 @@ struct RandomChanges {
         case 19: try fixture.iam.setBoundary(randomIndex(2) == 0 ? nil : policy(), ofRole: name())
         case 20: try fixture.iam.addRole(name(), toInstanceProfile: name())
         case 21: try fixture.iam.removeRole(name(), fromInstanceProfile: name())
-        case 22: _ = try fixture.iam.createPolicyVersion(policy(), document: Example.allowAll, asDefault: randomIndex(2) == 0, at: 0)
+        case 22:
+            _ = try fixture.iam.createPolicyVersion(
+                policy(), document: Example.allowAll, asDefault: randomIndex(2) == 0, at: 0)
         case 23: try fixture.iam.deletePolicyVersion("v\(randomIndex(5))", of: policy())
         case 24: try fixture.iam.tag([.user(name()), .role(name()), .policy(arn: policy())][randomIndex(3)], tags())
         case 25: try randomIndex(2) == 0 ? fixture.iam.createAlias(name()) : fixture.iam.deleteAlias(name())

@@ -25,7 +25,8 @@ extension AccountIdentities {
         func describe<Record: IdentityRecord>(_ table: Table<Record>) -> [String] {
             table.all.map { "\(Record.kind) \(String(decoding: RowCoding.encode($0), as: UTF8.self))" }
         }
-        return describe(accounts) + describe(users) + describe(groups) + describe(roles) + describe(policies) + describe(instanceProfiles) + describe(openIDProviders)
+        return describe(accounts) + describe(users) + describe(groups) + describe(roles) + describe(policies)
+            + describe(instanceProfiles) + describe(openIDProviders)
             + describe(lastUses)
     }
 
@@ -51,7 +52,9 @@ extension AccountIdentities {
         check(openIDProviders)
         check(lastUses)
         for (reference, expected) in references {
-            if count(reference) != expected { flaws.append("\(reference) is counted \(count(reference)) times, not \(expected)") }
+            if count(reference) != expected {
+                flaws.append("\(reference) is counted \(count(reference)) times, not \(expected)")
+            }
             let exists =
                 switch reference {
                 case .attachment(let id), .boundary(let id): record(policyID: id) != nil

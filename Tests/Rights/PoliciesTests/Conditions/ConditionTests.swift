@@ -28,10 +28,14 @@ struct ConditionTests {
         ("NumericGreaterThan", "10", ["10.5", "11"], ["10", "9"]),
         ("NumericGreaterThanEquals", "10", ["10", "11"], ["9"]),
         (
-            "DateEquals", #""2026-12-23T01:40:00Z""#, [.time(millisecondsSince1970: 1_797_990_000_000), "2026-12-23T02:40:00+01:00", "1797990000"],
+            "DateEquals", #""2026-12-23T01:40:00Z""#,
+            [.time(millisecondsSince1970: 1_797_990_000_000), "2026-12-23T02:40:00+01:00", "1797990000"],
             ["2026-12-23"]
         ),
-        ("DateLessThan", #""2026-12-23""#, ["2026-12-22T23:59:59Z", .time(millisecondsSince1970: 0)], ["2026-12-23", "2027-01-01"]),
+        (
+            "DateLessThan", #""2026-12-23""#, ["2026-12-22T23:59:59Z", .time(millisecondsSince1970: 0)],
+            ["2026-12-23", "2027-01-01"]
+        ),
         ("DateLessThanEquals", #""2026-12-23""#, ["2026-12-23", "2026-12-22"], ["2026-12-23T00:00:01Z"]),
         ("DateGreaterThan", #""2026-12-23""#, ["2026-12-23T00:00:00.001Z"], ["2026-12-23", "2026-12-22"]),
         ("DateGreaterThanEquals", "1797984000", ["2026-12-23", "2027-01-01"], ["2026-12-22"]),
@@ -39,13 +43,15 @@ struct ConditionTests {
         ("Bool", "false", ["false"], ["true"]),
         ("BinaryEquals", #"["aGk=","QQ=="]"#, ["hi", "A"], ["aGk=", "", "h"]),
         (
-            "IpAddress", #"["10.0.0.0/8","2001:db8::/32","192.0.2.7"]"#, ["10.255.0.1", "2001:db8:ffff::1", "192.0.2.7", "::ffff:10.0.0.1"],
+            "IpAddress", #"["10.0.0.0/8","2001:db8::/32","192.0.2.7"]"#,
+            ["10.255.0.1", "2001:db8:ffff::1", "192.0.2.7", "::ffff:10.0.0.1"],
             ["11.0.0.0", "2001:db9::", "192.0.2.8", "nowhere"]
         ),
         ("IpAddress", #""::/0""#, ["::1", "2001:db8::1"], ["10.0.0.1"]),
         ("IpAddress", #""0.0.0.0/0""#, ["10.0.0.1"], ["::1"]),
         (
-            "ArnLike", #"["arn:aws:iam::*:role/app/*","arn:aws:s3:::bucket"]"#, ["arn:aws:iam::123456789012:role/app/x:y/z", "arn:aws:s3:::bucket"],
+            "ArnLike", #"["arn:aws:iam::*:role/app/*","arn:aws:s3:::bucket"]"#,
+            ["arn:aws:iam::123456789012:role/app/x:y/z", "arn:aws:s3:::bucket"],
             ["arn:aws:iam::1:2:role/app/x", "arn:AWS:iam::1:role/app/x", "arn:aws:iam::1:role/App/x", "role/app/x", ""]
         ),
         ("ArnEquals", #""arn:aws:iam::*:role/?""#, ["arn:aws:iam::1:role/a"], ["arn:aws:iam::1:role/ab"]),
@@ -60,8 +66,10 @@ struct ConditionTests {
     }
 
     private static let negations = [
-        "StringEquals": "StringNotEquals", "StringEqualsIgnoreCase": "StringNotEqualsIgnoreCase", "StringLike": "StringNotLike",
-        "NumericEquals": "NumericNotEquals", "DateEquals": "DateNotEquals", "IpAddress": "NotIpAddress", "ArnEquals": "ArnNotEquals",
+        "StringEquals": "StringNotEquals", "StringEqualsIgnoreCase": "StringNotEqualsIgnoreCase",
+        "StringLike": "StringNotLike",
+        "NumericEquals": "NumericNotEquals", "DateEquals": "DateNotEquals", "IpAddress": "NotIpAddress",
+        "ArnEquals": "ArnNotEquals",
         "ArnLike": "ArnNotLike",
     ]
 
@@ -69,7 +77,9 @@ struct ConditionTests {
     func `a negated operator holds only if no value matches`(_ number: Int) throws {
         let (name, values, matching, others) = Self.rows[number]
         guard let negation = Self.negations[name] else { return }
-        for value in matching { #expect(try !Self.isMet(negation, values, value), "\(negation) \(values) and \(value)") }
+        for value in matching {
+            #expect(try !Self.isMet(negation, values, value), "\(negation) \(values) and \(value)")
+        }
         for value in others { #expect(try Self.isMet(negation, values, value), "\(negation) \(values) and \(value)") }
     }
 
@@ -83,10 +93,13 @@ struct ConditionTests {
     // MARK: Absent keys and several values
 
     private static let all = [
-        "StringEquals", "StringNotEquals", "StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase", "StringLike", "StringNotLike", "NumericEquals",
-        "NumericNotEquals", "NumericLessThan", "NumericLessThanEquals", "NumericGreaterThan", "NumericGreaterThanEquals", "DateEquals",
+        "StringEquals", "StringNotEquals", "StringEqualsIgnoreCase", "StringNotEqualsIgnoreCase", "StringLike",
+        "StringNotLike", "NumericEquals",
+        "NumericNotEquals", "NumericLessThan", "NumericLessThanEquals", "NumericGreaterThan",
+        "NumericGreaterThanEquals", "DateEquals",
         "DateNotEquals",
-        "DateLessThan", "DateLessThanEquals", "DateGreaterThan", "DateGreaterThanEquals", "Bool", "BinaryEquals", "IpAddress", "NotIpAddress",
+        "DateLessThan", "DateLessThanEquals", "DateGreaterThan", "DateGreaterThanEquals", "Bool", "BinaryEquals",
+        "IpAddress", "NotIpAddress",
         "ArnEquals",
         "ArnLike", "ArnNotEquals", "ArnNotLike",
     ]
@@ -94,7 +107,10 @@ struct ConditionTests {
     /// Returns a value that the operator can parse.
     private static func value(for name: String) -> String {
         name == "Bool"
-            ? "true" : name.contains("Ip") ? #""10.0.0.1""# : name.hasPrefix("Arn") ? #""arn:aws:s3:::b""# : name == "BinaryEquals" ? #""QQ==""# : "5"
+            ? "true"
+            : name.contains("Ip")
+                ? #""10.0.0.1""#
+                : name.hasPrefix("Arn") ? #""arn:aws:s3:::b""# : name == "BinaryEquals" ? #""QQ==""# : "5"
     }
 
     @Test(arguments: all)
@@ -128,7 +144,9 @@ struct ConditionTests {
         #expect(try !Self.isMet("ForAllValues:StringEquals", #""a""#, "b"))
     }
 
-    @Test(arguments: [(#""true""#, true, false), ("false", false, true), (#"["true","false"]"#, true, true), ("[]", false, false)])
+    @Test(arguments: [
+        (#""true""#, true, false), ("false", false, true), (#"["true","false"]"#, true, true), ("[]", false, false),
+    ])
     func `Null tests whether the key is absent`(values: String, whenAbsent: Bool, whenPresent: Bool) throws {
         #expect(try Self.isMet("Null", values, nil) == whenAbsent)
         #expect(try Self.isMet("Null", values, "") == whenPresent)
@@ -145,7 +163,8 @@ struct ConditionTests {
 
     @Test func `condition keys and tag names are case-insensitive`() throws {
         #expect(try Self.isMet(#"{"StringEquals":{"AWS:PRINCIPALTAG/Team":"a"}}"#, ["aws:PrincipalTag/team": "a"]))
-        #expect(try Self.isMet(#"{"StringEquals":{"secretsmanager:ResourceTag/Team":"a"}}"#, ["aws:ResourceTag/team": "a"]))
+        #expect(
+            try Self.isMet(#"{"StringEquals":{"secretsmanager:ResourceTag/Team":"a"}}"#, ["aws:ResourceTag/team": "a"]))
         #expect(try Self.isMet(#"{"StringEquals":{"Aws:UserId":"a"}}"#, ["aws:userid": "a"]))
         #expect(try !Self.isMet(#"{"StringEquals":{"aws:PrincipalTag/team":"a"}}"#, ["aws:RequestTag/team": "a"]))
     }

@@ -11,29 +11,38 @@ struct ConditionalAccessTests {
         func set(_ document: String) throws -> PolicySet { PolicySet([try Policy(document, for: .identity)]) }
         let unknownKeys: Set<ConditionKey> = [.known(.sourceIP), .known(.userAgent), .principalTag("team")]
         return try CallerPolicies(identity: set(identity), permissionsBoundary: boundary.map(set))
-            .conditionalAccess(of: Example.request(), resourcePolicy: nil, isUnknown: { unknownKeys.contains($0) }, context: context(["aws:username": "ann"]))
+            .conditionalAccess(
+                of: Example.request(), resourcePolicy: nil, isUnknown: { unknownKeys.contains($0) },
+                context: context(["aws:username": "ann"]))
     }
 
     @Test func `alternative Allows form one requirement, and a boundary adds another`() throws {
-        let either = Example.document(Example.statement(condition: Self.inside), Example.statement(condition: Self.curl))
+        let either = Example.document(
+            Example.statement(condition: Self.inside), Example.statement(condition: Self.curl))
         let found = try evaluate(either, boundary: Example.document(Example.statement(condition: Self.curl)))
-        let expected = [["aws:SourceIp is in 10.0.0.0/8", "aws:UserAgent is like curl*"], ["aws:UserAgent is like curl*"]]
+        let expected = [
+            ["aws:SourceIp is in 10.0.0.0/8", "aws:UserAgent is like curl*"], ["aws:UserAgent is like curl*"],
+        ]
         #expect(found.requiredAllows.map { $0.flatMap(\.conditions) } == expected)
     }
 
     @Test func `an unconditional Allow makes access certain`() throws {
-        #expect(try evaluate(Example.document(Example.statement(condition: Self.inside), Example.statement())).isCertain)
+        #expect(
+            try evaluate(Example.document(Example.statement(condition: Self.inside), Example.statement())).isCertain)
     }
 
     @Test func `a known condition that fails excludes its statement`() throws {
         let condition = #"{"IpAddress":{"aws:SourceIp":"10.0.0.0/8"},"StringEquals":{"aws:username":"bob"}}"#
         #expect(try !evaluate(Example.document(Example.statement(condition: condition))).isPossible)
-        #expect(try evaluate(Example.document(Example.statement(), Example.statement("Deny", condition: condition))).isCertain)
+        #expect(
+            try evaluate(Example.document(Example.statement(), Example.statement("Deny", condition: condition)))
+                .isCertain)
     }
 
     @Test func `a resource with an unknown variable can match only if the text before it matches`() throws {
         func folder(_ start: String) -> String {
-            Example.document(Example.statement(resource: #""arn:aws:secretsmanager:*:*:secret:\#(start)${aws:PrincipalTag/team}*""#))
+            Example.document(
+                Example.statement(resource: #""arn:aws:secretsmanager:*:*:secret:\#(start)${aws:PrincipalTag/team}*""#))
         }
         #expect(try evaluate(folder("prod/")).requiredAllows.count == 1)
         #expect(try !evaluate(folder("dev/")).isPossible)
@@ -42,7 +51,10 @@ struct ConditionalAccessTests {
     @Test(arguments: [
         (#"{"NotIpAddress":{"aws:SourceIp":["10.0.0.0/8","::1/128"]}}"#, "aws:SourceIp is in [10.0.0.0/8, ::1/128]"),
         (#"{"StringEqualsIfExists":{"aws:UserAgent":"a"}}"#, "aws:UserAgent is not a (and is present)"),
-        (#"{"ForAnyValue:StringEquals":{"aws:UserAgent":["a","b"]}}"#, "every value of aws:UserAgent is not one of [a, b]"),
+        (
+            #"{"ForAnyValue:StringEquals":{"aws:UserAgent":["a","b"]}}"#,
+            "every value of aws:UserAgent is not one of [a, b]"
+        ),
         (#"{"Null":{"aws:PrincipalTag/team":"true"}}"#, "aws:PrincipalTag/team is present"),
     ])
     func `the condition of a Deny is negated`(condition: String, words: String) throws {

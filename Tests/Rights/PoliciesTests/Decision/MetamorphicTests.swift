@@ -28,7 +28,8 @@ struct MetamorphicTests {
                 parts.map { $0.text(hasPrincipal: hasPrincipal, spelling: spelling) }
             }
             let scene = PolicyScenario(
-                identity: texts(identity), resource: texts(resource, hasPrincipal: true), boundary: boundary.map { texts($0) },
+                identity: texts(identity), resource: texts(resource, hasPrincipal: true),
+                boundary: boundary.map { texts($0) },
                 session: session.map { texts($0) })
             return try scene.decide(request, values)
         }
@@ -48,7 +49,8 @@ struct MetamorphicTests {
     }
 
     /// Adds a statement to a random kind of policy. An absent boundary or session policy stays absent.
-    private func add(_ part: RandomScenarios.StatementSpec, to original: Case, _ random: inout RandomScenarios) -> Case {
+    private func add(_ part: RandomScenarios.StatementSpec, to original: Case, _ random: inout RandomScenarios) -> Case
+    {
         var changed = original
         switch random.pick([0, 1, 2, 3]) {
         case 0: changed.identity.append(part)
@@ -123,7 +125,10 @@ struct MetamorphicTests {
         var random = RandomScenarios(generator: SplitMix(seed: seed))
         for _ in 0..<100 {
             let policies = try (0..<random.pick([0, 1, 5, 20])).map { _ in
-                try Policy(stored: Example.document(random.statements(1...5).map { $0.text(hasPrincipal: false) }.joined(separator: ",")), for: .identity)
+                try Policy(
+                    stored: Example.document(
+                        random.statements(1...5).map { $0.text(hasPrincipal: false) }.joined(separator: ",")),
+                    for: .identity)
             }
             let request = random.request()
             let values = random.values()
@@ -136,7 +141,9 @@ struct MetamorphicTests {
             let denials = applying.filter { !$0.isAllow }.map(\.reference.position)
             #expect(findings.denial.map(denials.contains) ?? denials.isEmpty)
             if findings.denial == nil { #expect(findings.grant.map { grants.contains($0.place) } ?? grants.isEmpty) }
-            if case .explicitlyDenied(let statement) = explanation.decision { #expect(denials.contains(statement.position)) }
+            if case .explicitlyDenied(let statement) = explanation.decision {
+                #expect(denials.contains(statement.position))
+            }
         }
     }
 
@@ -146,18 +153,23 @@ struct MetamorphicTests {
         let scene = PolicyScenario(identity: [Example.statement(action: "[\(actions)]", resource: "[\(resources)]")])
         for (number, isAllowed) in [(0, true), (39, true), (40, false)] {
             let secret = Example.resource("arn:aws:secretsmanager:eu-north-1:123456789012:secret:\(number)-AbC123")
-            #expect(try scene.decide(Example.request(Example.user, Action("secretsmanager:A7"), on: secret)).isAllowed == isAllowed)
+            #expect(
+                try scene.decide(Example.request(Example.user, Action("secretsmanager:A7"), on: secret)).isAllowed
+                    == isAllowed)
         }
     }
 
     @Test func `the first of several equivalent statements decides`() throws {
         let condition = #"{"Bool":{"aws:SecureTransport":"false"}}"#
         let ifExists = #"{"BoolIfExists":{"aws:SecureTransport":"false"}}"#
-        let repeated = try Policy(Example.document(Example.statement("Deny", condition: condition), PolicyScenario.allow), for: .identity)
-        let other = try Policy(Example.document(Example.statement("Deny", condition: ifExists), PolicyScenario.allow), for: .identity)
+        let repeated = try Policy(
+            Example.document(Example.statement("Deny", condition: condition), PolicyScenario.allow), for: .identity)
+        let other = try Policy(
+            Example.document(Example.statement("Deny", condition: ifExists), PolicyScenario.allow), for: .identity)
         let policies = CallerPolicies(identity: PolicySet([repeated, repeated, other]))
         for (values, verdict, policy) in [
-            (["aws:SecureTransport": "true"], .allowed(.identity), 0), (["aws:SecureTransport": "false"], .denied(.identity), 0),
+            (["aws:SecureTransport": "true"], .allowed(.identity), 0),
+            (["aws:SecureTransport": "false"], .denied(.identity), 0),
             ([:], .denied(.identity), 2),
         ] as [([String: ContextValue], Verdict, Int)] {
             let decision = policies.decide(Example.request(), context: context(values))

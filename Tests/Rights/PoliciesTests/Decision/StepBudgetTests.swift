@@ -3,10 +3,13 @@ import Testing
 @testable import Policies
 
 struct StepBudgetTests {
-    private static func decide(_ effect: String, _ comparison: String, _ patterns: [String], on texts: [String]) throws -> Decision {
+    private static func decide(_ effect: String, _ comparison: String, _ patterns: [String], on texts: [String]) throws
+        -> Decision
+    {
         let condition = #"{"\#(comparison)":{"aws:TagKeys":\#(patterns)}}"#
         let allowance = effect == "Deny" ? [Example.statement()] : []
-        let document = Example.document((allowance + [Example.statement(effect, condition: condition)]).joined(separator: ","))
+        let document = Example.document(
+            (allowance + [Example.statement(effect, condition: condition)]).joined(separator: ","))
         let policies = CallerPolicies(identity: PolicySet([try Policy(stored: document, for: .identity)]))
         return policies.decide(Example.request(), context: context(["aws:TagKeys": .texts(texts)]))
     }
@@ -23,7 +26,9 @@ struct StepBudgetTests {
 
     @Test func `non-ASCII case folding counts toward the budget`() throws {
         let texts = [String](repeating: String(repeating: "é", count: 128), count: 50)
-        #expect(try Self.decide("Deny", "ForAnyValue:StringEqualsIgnoreCase", (0..<10).map { "é\($0)" }, on: texts) == .tooCostly)
+        #expect(
+            try Self.decide("Deny", "ForAnyValue:StringEqualsIgnoreCase", (0..<10).map { "é\($0)" }, on: texts)
+                == .tooCostly)
     }
 
     @Test(arguments: ["StringEquals", "StringLike", "StringEqualsIgnoreCase"])

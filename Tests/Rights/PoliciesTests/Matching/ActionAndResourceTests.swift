@@ -17,55 +17,78 @@ struct ActionAndResourceTests {
     }
 
     @Test(arguments: [
-        ("*", "s3:GetObject", true), ("s3:*", "s3:GetObject", true), ("s3:*", "s3x:GetObject", false), ("S3:getOBJECT", "s3:GetObject", true),
+        ("*", "s3:GetObject", true), ("s3:*", "s3:GetObject", true), ("s3:*", "s3x:GetObject", false),
+        ("S3:getOBJECT", "s3:GetObject", true),
         ("s3:GetObject", "S3:GETOBJECT", true), ("s3:Get*", "s3:GetObject", true), ("s3:Get*", "s3:PutObject", false),
         ("s3:*Object", "s3:GetObject", true),
-        ("s3:*Object", "s3:GetObjectAcl", false), ("s3:G?tObject", "s3:GetObject", true), ("s3:?GetObject", "s3:GetObject", false),
+        ("s3:*Object", "s3:GetObjectAcl", false), ("s3:G?tObject", "s3:GetObject", true),
+        ("s3:?GetObject", "s3:GetObject", false),
         ("s3:GetObject", "s3:GetObjectAcl", false),
         // A pattern whose action name is empty or contains whitespace never matches.
-        ("s3:", "s3:", false), ("s3:", "s3:GetObject", false), ("s3:Get Object", "s3:Get Object", false), ("s3:* ", "s3:a ", false),
+        ("s3:", "s3:", false), ("s3:", "s3:GetObject", false), ("s3:Get Object", "s3:Get Object", false),
+        ("s3:* ", "s3:a ", false),
         ("s3:\\t*", "s3:\ta", false),
     ])
     func `actions are matched case-insensitively`(pattern: String, action: String, isMatch: Bool) throws {
         let resource = #""Resource":"*""#
-        #expect(try Self.applicability(#""Action":"\#(pattern)",\#(resource)"#, action) == (isMatch ? .applies(.caller) : .otherAction))
-        #expect(try Self.applicability(#""NotAction":["\#(pattern)"],\#(resource)"#, action) == (isMatch ? .otherAction : .applies(.caller)))
-        #expect(try Self.applicability(#""Action":["x:y","\#(pattern)"],\#(resource)"#, action) == (isMatch ? .applies(.caller) : .otherAction))
+        #expect(
+            try Self.applicability(#""Action":"\#(pattern)",\#(resource)"#, action)
+                == (isMatch ? .applies(.caller) : .otherAction))
+        #expect(
+            try Self.applicability(#""NotAction":["\#(pattern)"],\#(resource)"#, action)
+                == (isMatch ? .otherAction : .applies(.caller)))
+        #expect(
+            try Self.applicability(#""Action":["x:y","\#(pattern)"],\#(resource)"#, action)
+                == (isMatch ? .applies(.caller) : .otherAction))
     }
 
     @Test(arguments: [
-        ("*", true), (Example.secretARN, true), ("arn:aws:secretsmanager:eu-north-1:123456789012:secret:prod/db", false),
+        ("*", true), (Example.secretARN, true),
+        ("arn:aws:secretsmanager:eu-north-1:123456789012:secret:prod/db", false),
         ("arn:aws:secretsmanager:eu-north-1:123456789012:secret:prod/db-??????", true),
         ("arn:aws:secretsmanager:eu-north-1:123456789012:secret:prod/*", true),
         ("arn:aws:secretsmanager:eu-north-1:123456789012:secret:Prod/*", false),
         ("ARN:aws:secretsmanager:eu-north-1:123456789012:secret:prod/*", false),
-        ("arn:AWS:secretsManager:EU-north-1:123456789012:secret:prod/*", true), ("arn:aws:secretsmanager:*:*:secret:*", true),
+        ("arn:AWS:secretsManager:EU-north-1:123456789012:secret:prod/*", true),
+        ("arn:aws:secretsmanager:*:*:secret:*", true),
         ("arn:*:secretsmanager:eu-*-1:1234567890??:*", true),
-        ("arn:aws:secretsmanager:eu-north-1:*", true), ("arn:aws:secretsmanager:eu-*:secret:prod/db-AbC123", false), ("arn:aws:s3:*:*:*", false),
-        ("arn:aws:secretsmanager:eu-north-1:123456789012:secret", false), ("arn:aws:secretsmanager::123456789012:secret:*", false),
+        ("arn:aws:secretsmanager:eu-north-1:*", true), ("arn:aws:secretsmanager:eu-*:secret:prod/db-AbC123", false),
+        ("arn:aws:s3:*:*:*", false),
+        ("arn:aws:secretsmanager:eu-north-1:123456789012:secret", false),
+        ("arn:aws:secretsmanager::123456789012:secret:*", false),
     ])
     func `ARN fields are matched separately`(pattern: String, isMatch: Bool) throws {
-        #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b") == (isMatch ? .applies(.caller) : .otherResource))
-        #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == (isMatch ? .otherResource : .applies(.caller)))
+        #expect(
+            try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b")
+                == (isMatch ? .applies(.caller) : .otherResource))
+        #expect(
+            try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b")
+                == (isMatch ? .otherResource : .applies(.caller)))
     }
 
     @Test func `a request ARN's partition, service and region are case-insensitive`() throws {
         let secret = Example.resource("arn:AWS:SecretsManager:EU-north-1:123456789012:secret:prod/db-AbC123")
         #expect(secret == Example.secret)
         #expect(secret.account == Example.account)
-        for text in ["", "*", "secret", "arn:aws:s3", "arn:aws:iam::1", "urn:aws:s3:::b"] { #expect(ResourceName(arn: text) == nil, "\(text)") }
+        for text in ["", "*", "secret", "arn:aws:s3", "arn:aws:iam::1", "urn:aws:s3:::b"] {
+            #expect(ResourceName(arn: text) == nil, "\(text)")
+        }
         #expect(ResourceName(arn: "arn:aws:s3:::b", owner: "1")?.account == "1")
     }
 
     /// Section 2.3: a short ARN matches differently in identity and session policies than in resource policies.
     @Test(arguments: [
-        ("arn:aws:secretsmanager", true, false), ("arn:aws:secretsmanager:eu-north-1", true, false), ("arn:aws:secretsmanager:*", true, true),
+        ("arn:aws:secretsmanager", true, false), ("arn:aws:secretsmanager:eu-north-1", true, false),
+        ("arn:aws:secretsmanager:*", true, true),
         ("arn:aws:secretsmanager:*:123456789012", true, true), ("arn:aws:secretsmanager:eu-*:123456789012", true, true),
         ("arn:aws:s3:*", false, false),
     ])
-    func `a short ARN matches according to the policy type`(pattern: String, isIdentityMatch: Bool, isResourceMatch: Bool) throws {
+    func `a short ARN matches according to the policy type`(
+        pattern: String, isIdentityMatch: Bool, isResourceMatch: Bool
+    ) throws {
         for (use, isMatch) in [
-            (.identity, isIdentityMatch), (.session, isIdentityMatch), (.resource, isResourceMatch), (.key, isResourceMatch),
+            (.identity, isIdentityMatch), (.session, isIdentityMatch), (.resource, isResourceMatch),
+            (.key, isResourceMatch),
         ] as [(PolicyUse, Bool)] {
             let result = try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b", use: use)
             #expect(result == (isMatch ? .applies(use.hasPrincipals ? .everyone : .caller) : .otherResource), "\(use)")
@@ -77,8 +100,10 @@ struct ActionAndResourceTests {
     @Test func `actions without a resource match only the plain wildcard`() throws {
         let any = ResourceName.any(in: Example.account)
         for (members, isMatch) in [
-            (#""Resource":"*""#, true), (#""Resource":"arn:aws:secretsmanager:*:*:*""#, false), (#""Resource":"arn:*:*:*:*:*""#, false),
-            (#""NotResource":"\#(Example.secretARN)""#, true), (#""NotResource":"*""#, false), (#""NotResource":["arn:aws:s3:::b","*"]"#, false),
+            (#""Resource":"*""#, true), (#""Resource":"arn:aws:secretsmanager:*:*:*""#, false),
+            (#""Resource":"arn:*:*:*:*:*""#, false),
+            (#""NotResource":"\#(Example.secretARN)""#, true), (#""NotResource":"*""#, false),
+            (#""NotResource":["arn:aws:s3:::b","*"]"#, false),
         ] {
             let result = try Self.applicability(#""Action":"*",\#(members)"#, "secretsmanager:ListSecrets", on: any)
             #expect(result == (isMatch ? .applies(.caller) : .otherResource), "\(members)")
@@ -91,13 +116,21 @@ struct ActionAndResourceTests {
         let values: [String: ContextValue] = ["aws:PrincipalTag/team": "prod"]
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b", values) == .applies(.caller))
         #expect(try Self.applicability(#""Action":"*","Resource":"\#(pattern)""#, "a:b") == .otherResource)
-        #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b", ["aws:PrincipalTag/team": "test"]) == .applies(.caller))
+        #expect(
+            try Self.applicability(
+                #""Action":"*","NotResource":"\#(pattern)""#, "a:b", ["aws:PrincipalTag/team": "test"])
+                == .applies(.caller))
         #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b", values) == .otherResource)
         #expect(try Self.applicability(#""Action":"*","NotResource":"\#(pattern)""#, "a:b") == .otherResource)
-        #expect(try Self.applicability(#""Action":"*","NotResource":["arn:aws:s3:::b","\#(pattern)"]"#, "a:b") == .otherResource)
+        #expect(
+            try Self.applicability(#""Action":"*","NotResource":["arn:aws:s3:::b","\#(pattern)"]"#, "a:b")
+                == .otherResource)
         // Variables are substituted only in the last field.
         let account = "arn:aws:secretsmanager:*:${aws:PrincipalAccount}:secret:*"
-        #expect(try Self.applicability(#""Action":"*","Resource":"\#(account)""#, "a:b", ["aws:PrincipalAccount": "123456789012"]) == .otherResource)
+        #expect(
+            try Self.applicability(
+                #""Action":"*","Resource":"\#(account)""#, "a:b", ["aws:PrincipalAccount": "123456789012"])
+                == .otherResource)
     }
 
     @Test(.timeLimit(.minutes(5)))
@@ -108,9 +141,12 @@ struct ActionAndResourceTests {
         let secret = Example.resource("arn:aws:secretsmanager:eu-north-1:123456789012:secret:\(name)-AbC123")
         let pattern = #""arn:aws:secretsmanager:*:*:*"# + String(repeating: "a", count: 250) + #"b*""#
         let list = Array(repeating: pattern, count: 20_000 / pattern.count).joined(separator: ",")
-        let policy = try Policy(Example.document(Example.statement(principal: #""*""#, resource: "[\(list)]")), for: .resource)
+        let policy = try Policy(
+            Example.document(Example.statement(principal: #""*""#, resource: "[\(list)]")), for: .resource)
         let request = Example.request(on: secret)
-        let time = ContinuousClock().measure { #expect(!CallerPolicies.none.decide(request, resourcePolicy: policy) { _ in nil }.isAllowed) }
+        let time = ContinuousClock().measure {
+            #expect(!CallerPolicies.none.decide(request, resourcePolicy: policy) { _ in nil }.isAllowed)
+        }
         #expect(time < .milliseconds(1_000))
         // The pattern has 1,024 stars, but the matcher backtracks only to the most recent one.
         let stars = Pattern((String(repeating: "*a", count: 1_023) + "*b").utf8, .wildcards)

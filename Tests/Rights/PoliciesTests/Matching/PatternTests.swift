@@ -15,7 +15,8 @@ struct PatternTests {
         guard let symbol = pattern.first else { return text.isEmpty }
         let rest = pattern.dropFirst()
         switch symbol {
-        case .anySequence: return referenceMatches(rest, text) || !text.isEmpty && referenceMatches(pattern, text.dropFirst())
+        case .anySequence:
+            return referenceMatches(rest, text) || !text.isEmpty && referenceMatches(pattern, text.dropFirst())
         case .anyCharacter: return !text.isEmpty && referenceMatches(rest, text.dropFirst())
         case .literal(let character): return text.first == character && referenceMatches(rest, text.dropFirst())
         }
@@ -56,7 +57,9 @@ struct PatternTests {
                 case .literal(let character): [character]
                 }
             }
-            if !text.isEmpty, Bool.random(using: &generator) { text[Int.random(in: text.indices, using: &generator)] = "a" }
+            if !text.isEmpty, Bool.random(using: &generator) {
+                text[Int.random(in: text.indices, using: &generator)] = "a"
+            }
             let expected = symbols.map { Self.referenceMatches($0[...], text[...]) } ?? false
             matchCount += expected ? 1 : 0
             let pattern = pieces.map(\.text).joined()

@@ -4,18 +4,26 @@ import Testing
 
 /// Tests which callers a principal matches, and how specifically (iam.md section 2.6).
 struct PrincipalTests {
-    private static func match(_ json: String, _ caller: Caller, element: String = "Principal", effect: String = "Deny", hasBoundary: Bool = false)
+    private static func match(
+        _ json: String, _ caller: Caller, element: String = "Principal", effect: String = "Deny",
+        hasBoundary: Bool = false
+    )
         throws -> PrincipalMatch?
     {
         let policy = try Policy(
-            stored: Example.document(#"{"Effect":"\#(effect)","\#(element)":\#(json),"Action":"*","Resource":"*"}"#), for: .resource)
+            stored: Example.document(#"{"Effect":"\#(effect)","\#(element)":\#(json),"Action":"*","Resource":"*"}"#),
+            for: .resource)
         let request = AccessRequest(caller: caller, action: Example.read, resource: Example.secret)
-        guard case .applies(let match) = policy.statements[0].applicability(to: request, hasBoundary: hasBoundary, { _ in nil }) else { return nil }
+        guard
+            case .applies(let match) = policy.statements[0].applicability(
+                to: request, hasBoundary: hasBoundary, { _ in nil })
+        else { return nil }
         return match
     }
 
     private static let federated = Caller.federatedUser(
-        arn: "arn:aws:sts::123456789012:federated-user/x", userARN: "arn:aws:iam::123456789012:user/team/ann", userID: "AIDAANNANNANNANNANNAN")
+        arn: "arn:aws:sts::123456789012:federated-user/x", userARN: "arn:aws:iam::123456789012:user/team/ann",
+        userID: "AIDAANNANNANNANNANNAN")
     private static let service = Caller.service("secretsmanager.amazonaws.com")
     private static let web = Caller.webIdentity(provider: "arn:aws:iam::123456789012:oidc-provider/idp.example.org")
 
@@ -23,8 +31,10 @@ struct PrincipalTests {
         (#""*""#, Example.user, .everyone), (#""*""#, .anonymous, .everyone), (#"{"AWS":"*"}"#, service, .everyone),
         (#"{"AWS":"*"}"#, .anonymous, .everyone),
         // Accounts.
-        (#"{"AWS":"123456789012"}"#, Example.user, .account), (#"{"AWS":"arn:aws:iam::123456789012:root"}"#, Example.session, .account),
-        (#"{"AWS":"arn:aws:iam::123456789012:root"}"#, Example.root, .account), (#"{"AWS":"999988887777"}"#, Example.user, nil),
+        (#"{"AWS":"123456789012"}"#, Example.user, .account),
+        (#"{"AWS":"arn:aws:iam::123456789012:root"}"#, Example.session, .account),
+        (#"{"AWS":"arn:aws:iam::123456789012:root"}"#, Example.root, .account),
+        (#"{"AWS":"999988887777"}"#, Example.user, nil),
         (#"{"AWS":"123456789012"}"#, .anonymous, nil), (#"{"AWS":"123456789012"}"#, service, nil),
         // Users.
         (#"{"AWS":"arn:aws:iam::123456789012:user/team/ann"}"#, Example.user, .caller),
@@ -42,22 +52,35 @@ struct PrincipalTests {
         (#"{"AWS":"arn:aws:iam::123456789012:user/Reader"}"#, Example.session, nil),
         (#"{"AWS":"arn:aws:sts::123456789012:assumed-role/Reader/s1"}"#, Example.session, .caller),
         (#"{"AWS":"arn:aws:sts::123456789012:assumed-role/Reader/s2"}"#, Example.session, nil),
-        (#"{"AWS":"arn:aws:iam::123456789012:role/Reader"}"#, .identity(arn: "arn:aws:iam::123456789012:role/Reader", id: nil), .caller),
+        (
+            #"{"AWS":"arn:aws:iam::123456789012:role/Reader"}"#,
+            .identity(arn: "arn:aws:iam::123456789012:role/Reader", id: nil), .caller
+        ),
         // No wildcards.
-        (#"{"AWS":"arn:aws:iam::123456789012:user/*"}"#, Example.user, nil), (#"{"AWS":"arn:aws:iam::123456789012:role/*"}"#, Example.session, nil),
+        (#"{"AWS":"arn:aws:iam::123456789012:user/*"}"#, Example.user, nil),
+        (#"{"AWS":"arn:aws:iam::123456789012:role/*"}"#, Example.session, nil),
         // Unique ids, as stored.
-        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, Example.user, .caller), (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, federated, .session),
-        (#"{"AWS":"AROAREADERREADERREADE"}"#, Example.session, .session), (#"{"AWS":"AROAGONEGONEGONEGONEG"}"#, Example.session, nil),
-        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, .identity(arn: "arn:aws:iam::123456789012:user/team/ann", id: "AIDANEWNEWNEWNEWNEWNE"), nil),
+        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, Example.user, .caller),
+        (#"{"AWS":"AIDAANNANNANNANNANNAN"}"#, federated, .session),
+        (#"{"AWS":"AROAREADERREADERREADE"}"#, Example.session, .session),
+        (#"{"AWS":"AROAGONEGONEGONEGONEG"}"#, Example.session, nil),
+        (
+            #"{"AWS":"AIDAANNANNANNANNANNAN"}"#,
+            .identity(arn: "arn:aws:iam::123456789012:user/team/ann", id: "AIDANEWNEWNEWNEWNEWNE"), nil
+        ),
         // Others.
-        (#"{"Service":"secretsmanager.amazonaws.com"}"#, service, .caller), (#"{"Service":"ec2.amazonaws.com"}"#, service, nil),
+        (#"{"Service":"secretsmanager.amazonaws.com"}"#, service, .caller),
+        (#"{"Service":"ec2.amazonaws.com"}"#, service, nil),
         (#"{"Service":"arn:aws:iam::123456789012:user/team/ann"}"#, Example.user, nil),
         (#"{"Federated":"arn:aws:iam::123456789012:oidc-provider/idp.example.org"}"#, web, .caller),
         (#"{"Federated":"arn:aws:iam::123456789012:oidc-provider/idp.example.com"}"#, web, nil),
         (#"{"CanonicalUser":"arn:aws:iam::123456789012:user/team/ann"}"#, Example.user, nil),
         // The most specific match wins.
         (#"{"AWS":["123456789012","*","arn:aws:iam::123456789012:role/Reader"]}"#, Example.session, .everyone),
-        (#"{"AWS":["123456789012","arn:aws:iam::123456789012:user/team/ann"],"Service":"ec2.amazonaws.com"}"#, Example.user, .caller),
+        (
+            #"{"AWS":["123456789012","arn:aws:iam::123456789012:user/team/ann"],"Service":"ec2.amazonaws.com"}"#,
+            Example.user, .caller
+        ),
     ]
 
     @Test(arguments: rows.indices)
@@ -68,18 +91,22 @@ struct PrincipalTests {
         // `NotPrincipal` matches all other callers. In a Deny it also matches every caller with a boundary.
         #expect(try Self.match(json, caller, element: "NotPrincipal") == (match == nil ? .everyone : nil))
         #expect(try Self.match(json, caller, element: "NotPrincipal", hasBoundary: true) == .everyone)
-        #expect(try Self.match(json, caller, element: "NotPrincipal", effect: "Allow", hasBoundary: true) == (match == nil ? .everyone : nil))
+        #expect(
+            try Self.match(json, caller, element: "NotPrincipal", effect: "Allow", hasBoundary: true)
+                == (match == nil ? .everyone : nil))
     }
 
     @Test func `a statement without a principal matches nobody`() throws {
         for use in [PolicyUse.resource, .key, .trust] {
             let policy = try Policy(stored: Example.document(Example.statement()), for: use)
-            #expect(!CallerPolicies.none.decide(Example.request(.anonymous), resourcePolicy: policy) { _ in nil }.isAllowed)
+            #expect(
+                !CallerPolicies.none.decide(Example.request(.anonymous), resourcePolicy: policy) { _ in nil }.isAllowed)
         }
     }
 
     @Test func `an Allow with NotPrincipal is refused`() {
-        let document = Example.document(#"{"Effect":"Allow","NotPrincipal":{"AWS":"123456789012"},"Action":"*","Resource":"*"}"#)
+        let document = Example.document(
+            #"{"Effect":"Allow","NotPrincipal":{"AWS":"123456789012"},"Action":"*","Resource":"*"}"#)
         let error = #expect(throws: PolicyError.self) { try Policy(document, for: .resource) }
         #expect(error?.rule == .allowWithNotPrincipal)
     }
@@ -90,7 +117,8 @@ struct PrincipalTests {
         let policy = try Policy(
             Example.document(
                 Example.statement(principal: principal),
-                #"{"Effect":"Deny","NotPrincipal":{"AWS":"arn:aws:sts::123456789012:assumed-role/r/s"},"Action":"*","Resource":"*"}"#),
+                #"{"Effect":"Deny","NotPrincipal":{"AWS":"arn:aws:sts::123456789012:assumed-role/r/s"},"Action":"*","Resource":"*"}"#
+            ),
             for: .resource)
         #expect(policy.principalAccounts == ["123456789012", "999988887777", "111122223333"])
     }

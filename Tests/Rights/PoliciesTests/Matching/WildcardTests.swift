@@ -10,14 +10,19 @@ struct WildcardTests {
     }
 
     @Test(arguments: [
-        ("", "", true), ("", "a", false), ("*", "", true), ("*", "a:b/c", true), ("?", "", false), ("?", "a", true), ("?", "ab", false),
-        ("a*", "a", true), ("a*", "ba", false), ("*a", "ba", true), ("*a", "ab", false), ("a*b", "acb", true), ("a*b", "ab", true),
+        ("", "", true), ("", "a", false), ("*", "", true), ("*", "a:b/c", true), ("?", "", false), ("?", "a", true),
+        ("?", "ab", false),
+        ("a*", "a", true), ("a*", "ba", false), ("*a", "ba", true), ("*a", "ab", false), ("a*b", "acb", true),
+        ("a*b", "ab", true),
         ("a*b", "acbd", false),
-        ("name-??????", "name-AbC123", true), ("name-??????", "name-AbC12", false), ("name-??????", "name-x-AbC123", false),
+        ("name-??????", "name-AbC123", true), ("name-??????", "name-AbC12", false),
+        ("name-??????", "name-x-AbC123", false),
         ("name-*", "name-x-AbC123", true),
-        ("*ab*ab*", "abab", true), ("*ab*ab*", "aba", false), ("**", "x", true), ("a**b", "ab", true), ("A", "a", false),
+        ("*ab*ab*", "abab", true), ("*ab*ab*", "aba", false), ("**", "x", true), ("a**b", "ab", true),
+        ("A", "a", false),
         // `?` matches one character, however many bytes it has.
-        ("?", "é", true), ("??", "é", false), ("*?é", "üé", true), ("é*", "é", true), ("*é", "aé", true), ("a?c", "a𝄞c", true),
+        ("?", "é", true), ("??", "é", false), ("*?é", "üé", true), ("é*", "é", true), ("*é", "aé", true),
+        ("a?c", "a𝄞c", true),
     ])
     func `wildcards match the expected texts`(pattern: String, text: String, isMatch: Bool) {
         #expect(Self.matches(pattern, text) == isMatch)
@@ -40,9 +45,12 @@ struct WildcardTests {
         for _ in 0..<1_000 {
             // The pattern is a prefix of the text with some characters replaced, often by wildcards, so that long
             // stretches match.
-            let text = (0..<Int.random(in: 0...24, using: &generator)).map { _ in "aaaaab:é".randomElement(using: &generator) ?? "a" }
+            let text = (0..<Int.random(in: 0...24, using: &generator)).map { _ in
+                "aaaaab:é".randomElement(using: &generator) ?? "a"
+            }
             let pattern = text.prefix(Int.random(in: 0...24, using: &generator)).map { character in
-                Int.random(in: 0..<6, using: &generator) > 0 ? character : "ab:é*?**".randomElement(using: &generator) ?? "a"
+                Int.random(in: 0..<6, using: &generator) > 0
+                    ? character : "ab:é*?**".randomElement(using: &generator) ?? "a"
             }
             let expected = Self.referenceMatches(pattern[...], text[...])
             matchCount += expected ? 1 : 0

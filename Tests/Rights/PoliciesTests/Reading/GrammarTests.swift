@@ -9,14 +9,17 @@ struct GrammarTests {
     private static func statement(_ use: PolicyUse, _ changes: [String: String?] = [:]) -> String {
         var members = ["Effect": #""Allow""#, "Action": #""secretsmanager:GetSecretValue""#, "Resource": #""*""#]
         if use.hasPrincipals { members["Principal"] = #"{"AWS":"123456789012"}"# }
-        if use == .trust { 
-        members["Action"] = #""sts:AssumeRole""#
-        members["Resource"] = nil }
+        if use == .trust {
+            members["Action"] = #""sts:AssumeRole""#
+            members["Resource"] = nil
+        }
         for (name, value) in changes { members[name] = value }
         return "{\(members.sorted { $0.key < $1.key }.map { "\"\($0.key)\":\($0.value)" }.joined(separator: ","))}"
     }
 
-    private static func document(_ use: PolicyUse, _ changes: [String: String?] = [:]) -> String { Example.document(statement(use, changes)) }
+    private static func document(_ use: PolicyUse, _ changes: [String: String?] = [:]) -> String {
+        Example.document(statement(use, changes))
+    }
 
     private static func brokenRule(_ read: () throws -> Policy) -> PolicyError.Rule? {
         do { _ = try read() } catch { return (error as? PolicyError)?.rule }
@@ -38,7 +41,8 @@ struct GrammarTests {
             (["Condition": "{}"], nil), ([:], "Id"),
         ] as [([String: String?], String?)] {
             let id = version.map { #""\#($0)":"mine","# } ?? ""
-            _ = try Policy(" {\(id)\"Version\":\"2012-10-17\",\n\"Statement\":\t\(Self.statement(use, changes))}\r\n", for: use)
+            _ = try Policy(
+                " {\(id)\"Version\":\"2012-10-17\",\n\"Statement\":\t\(Self.statement(use, changes))}\r\n", for: use)
         }
         #expect(try Policy(Example.document(Self.statement(use), Self.statement(use)), for: use).statements.count == 2)
     }
@@ -52,11 +56,15 @@ struct GrammarTests {
             (#"{"Version":"2012-10-17","Statement":[]}"#, .missing(.statement)),
             (#"{"Version":"2012-10-17","Statement":"x"}"#, .malformed(.statement)),
             (#"{"Version":"2012-10-17","Statement":["x"]}"#, .malformed(.statement)),
-            (#"{"Version":"2012-10-18","Statement":[]}"#, .malformed(.version)), (#"{"Version":20121017,"Statement":[]}"#, .malformed(.version)),
+            (#"{"Version":"2012-10-18","Statement":[]}"#, .malformed(.version)),
+            (#"{"Version":20121017,"Statement":[]}"#, .malformed(.version)),
             (#"{"Colour":1,"Statement":[]}"#, .unknownElement), (#"{"Id":1,"Statement":[]}"#, .malformed(.id)),
-            (Self.document(use, ["Effect": #""allow""#]), .malformed(.effect)), (Self.document(use, ["Effect": nil]), .missing(.effect)),
-            (Self.document(use, ["Colour": #""blue""#]), .unknownElement), (Self.document(use, ["Sid": "1"]), .malformed(.sid)),
-            (Self.document(use, ["NotAction": #""*""#]), .contradiction(.action)), (Self.document(use, ["Action": "[]"]), .malformed(.action)),
+            (Self.document(use, ["Effect": #""allow""#]), .malformed(.effect)),
+            (Self.document(use, ["Effect": nil]), .missing(.effect)),
+            (Self.document(use, ["Colour": #""blue""#]), .unknownElement),
+            (Self.document(use, ["Sid": "1"]), .malformed(.sid)),
+            (Self.document(use, ["NotAction": #""*""#]), .contradiction(.action)),
+            (Self.document(use, ["Action": "[]"]), .malformed(.action)),
             (Self.document(use, ["Resource": #""*""#, "NotResource": #""*""#]), .contradiction(.resource)),
             (Self.document(use, ["Action": #"["sts:AssumeRole",["x"]]"#]), .malformed(.action)),
             (Self.document(use, ["Condition": "[]"]), .malformed(.condition)),
@@ -66,7 +74,10 @@ struct GrammarTests {
             (Self.document(use, ["Condition": #"{"StringEquals":{"":"a"}}"#]), .malformed(.condition)),
             (Self.document(use, ["Condition": #"{"NullIfExists":{"aws:a":"true"}}"#]), .malformed(.condition)),
             (Self.document(use, ["Condition": #"{"ForAnyValue:Null":{"aws:a":"true"}}"#]), .malformed(.condition)),
-            (Self.document(use, ["Condition": #"{"ForSomeValues:StringEquals":{"aws:a":"b"}}"#]), .malformed(.condition)),
+            (
+                Self.document(use, ["Condition": #"{"ForSomeValues:StringEquals":{"aws:a":"b"}}"#]),
+                .malformed(.condition)
+            ),
         ] as [(String, PolicyError.Rule)] {
             let new = Self.brokenRule { try Policy(json, for: use) }
             let stored = Self.brokenRule { try Policy(stored: json, for: use) }
@@ -86,13 +97,22 @@ struct GrammarTests {
 
     @Test(arguments: uses)
     func `a document that can still be evaluated is refused only when new, not when stored`(_ use: PolicyUse) throws {
-        let statements = Array(repeating: Self.statement(use, ["Effect": #""Deny""#]), count: 101).joined(separator: ",")
+        let statements = Array(repeating: Self.statement(use, ["Effect": #""Deny""#]), count: 101).joined(
+            separator: ",")
         let values = Array(repeating: #""sts:AssumeRole""#, count: 501).joined(separator: ",")
         for (json, rule) in [
-            (Example.document(statements), .limitExceeded(.statements)), (Self.document(use, ["Action": "[\(values)]"]), .limitExceeded(.values)),
+            (Example.document(statements), .limitExceeded(.statements)),
+            (Self.document(use, ["Action": "[\(values)]"]), .limitExceeded(.values)),
             (Self.document(use, ["Condition": "{\"StringEquals\":{\"aws:a\":\"\u{20AC}\"}}"]), .forbiddenCharacter),
-            (Self.document(use, ["Condition": #"{"StringLike":{"aws:a":"\#(String(repeating: "*a", count: 1_025))"}}"#]), .limitExceeded(.patternBytes)),
-            (Example.document(Self.statement(use, ["Sid": #""A""#]), Self.statement(use, ["Sid": #""A""#])), .repeatedSid),
+            (
+                Self.document(
+                    use, ["Condition": #"{"StringLike":{"aws:a":"\#(String(repeating: "*a", count: 1_025))"}}"#]),
+                .limitExceeded(.patternBytes)
+            ),
+            (
+                Example.document(Self.statement(use, ["Sid": #""A""#]), Self.statement(use, ["Sid": #""A""#])),
+                .repeatedSid
+            ),
             (Self.document(use, ["Action": nil]), .missing(.action)),
         ] as [(String, PolicyError.Rule)] {
             if use == .key, rule == .missing(.action) {
@@ -122,15 +142,26 @@ struct GrammarTests {
         arguments: [
             (["Principal": #""*""#], "Policy document should not specify a principal."),
             (["NotPrincipal": #""*""#], "Policy document should not specify a principal."),
-            (["Sid": #""a b""#], #"Syntax errors in policy. Statement 1: "a b" is not valid. Sid must be a string of letters and digits."#),
+            (
+                ["Sid": #""a b""#],
+                #"Syntax errors in policy. Statement 1: "a b" is not valid. Sid must be a string of letters and digits."#
+            ),
             (["Effect": #""Maybe""#], #"Syntax errors in policy. Statement 1: Effect must be "Allow" or "Deny"."#),
-            (["Action": nil], "Policy statement must contain actions."), (["Resource": nil], "Policy statement must contain resources."),
+            (["Action": nil], "Policy statement must contain actions."),
+            (["Resource": nil], "Policy statement must contain resources."),
             (["Resource": #""secret""#], #"Resource secret must be in ARN format or "*"."#),
             (["Resource": #""arn:aws:s*:::b""#], #"Resource arn:aws:s*:::b must be in ARN format or "*"."#),
             (["Resource": #""arn:b:c:d:e:f:g:h""#], #"Partition "b" is not valid for resource "arn:b:c:d:e:f:g:h"."#),
-            (["Action": #""GetSecretValue""#], "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."),
-            (["Condition": #"{"StringEquals":{"a":"b"}}"#], "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."),
-            (["Action": #""a:b:c""#], "Actions/Condition can contain only one colon."), (["Action": #""a a:b""#], "Vendor a a is not valid"),
+            (
+                ["Action": #""GetSecretValue""#],
+                "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."
+            ),
+            (
+                ["Condition": #"{"StringEquals":{"a":"b"}}"#],
+                "Actions/Conditions must be prefaced by a vendor, e.g., iam, sdb, ec2, etc."
+            ),
+            (["Action": #""a:b:c""#], "Actions/Condition can contain only one colon."),
+            (["Action": #""a a:b""#], "Vendor a a is not valid"),
             (["Action": #""s3*:b""#], "Vendor s3* is not valid"),
             (
                 ["Action": #""s3:""#],
@@ -148,22 +179,31 @@ struct GrammarTests {
     }
 
     @Test func `identity policies require version 2012-10-17`() throws {
-        for text in [#"{"Statement":\#(Self.statement(.identity))}"#, Example.document(Self.statement(.identity), version: "2008-10-17")] {
+        for text in [
+            #"{"Statement":\#(Self.statement(.identity))}"#,
+            Example.document(Self.statement(.identity), version: "2008-10-17"),
+        ] {
             let error = #expect(throws: PolicyError.self) { try Policy(text, for: .identity) }
             #expect(error?.message == "Policy document must be version 2012-10-17 or greater.")
             _ = try Policy(text, for: .session)
         }
-        for use in [PolicyUse.resource, .key, .trust] { _ = try Policy(Example.document(Self.statement(use), version: "2008-10-17"), for: use) }
+        for use in [PolicyUse.resource, .key, .trust] {
+            _ = try Policy(Example.document(Self.statement(use), version: "2008-10-17"), for: use)
+        }
     }
 
     @Test(
         arguments: [
-            (["Principal": nil], "Missing required field Principal"), (["Principal": nil, "Action": nil], "Missing required field Principal"),
+            (["Principal": nil], "Missing required field Principal"),
+            (["Principal": nil, "Action": nil], "Missing required field Principal"),
             (["Resource": #""*""#], "Has prohibited field Resource"),
             (["Action": #""sts:*""#], "AssumeRole policy may only specify STS AssumeRole actions."),
             (["Action": #""sts:assumerole""#], "AssumeRole policy may only specify STS AssumeRole actions."),
             (["Action": #"["sts:AssumeRole","s3"]"#], "AssumeRole policy may only specify STS AssumeRole actions."),
-            (["Action": nil, "NotAction": #""sts:AssumeRole""#], "AssumeRole policy may only specify STS AssumeRole actions."),
+            (
+                ["Action": nil, "NotAction": #""sts:AssumeRole""#],
+                "AssumeRole policy may only specify STS AssumeRole actions."
+            ),
             (
                 ["Principal": #"{"AWS":"arn:aws:iam::123456789012:group/g"}"#],
                 #"Invalid principal in policy: "AWS":"arn:aws:iam::123456789012:group/g""#
@@ -175,15 +215,18 @@ struct GrammarTests {
     }
 
     @Test func `a trust policy may name every action for assuming a role`() throws {
-        let actions = #"["sts:AssumeRole","sts:AssumeRoleWithWebIdentity","sts:AssumeRoleWithSAML","sts:TagSession","sts:SetSourceIdentity"]"#
-        _ = try Policy(Self.document(.trust, ["Action": actions, "Principal": #"{"Service":"ec2.amazonaws.com"}"#]), for: .trust)
+        let actions =
+            #"["sts:AssumeRole","sts:AssumeRoleWithWebIdentity","sts:AssumeRoleWithSAML","sts:TagSession","sts:SetSourceIdentity"]"#
+        _ = try Policy(
+            Self.document(.trust, ["Action": actions, "Principal": #"{"Service":"ec2.amazonaws.com"}"#]), for: .trust)
         #expect(throws: PolicyError.self) { try Policy("x", for: .trust) }
         #expect(PolicyError(.missing(.statement), in: .trust).message == "Policy has no statements")
     }
 
     @Test(
         arguments: [
-            (["Action": nil], "Missing required field Action"), (["Resource": #""arn:aws:s3""#], "The following resources are invalid : arn:aws:s3"),
+            (["Action": nil], "Missing required field Action"),
+            (["Resource": #""arn:aws:s3""#], "The following resources are invalid : arn:aws:s3"),
         ] as [([String: String?], String)])
     func `session policies are refused with STS's messages`(changes: [String: String?], message: String) {
         let error = #expect(throws: PolicyError.self) { try Policy(Self.document(.session, changes), for: .session) }
@@ -192,11 +235,15 @@ struct GrammarTests {
 
     @Test(
         arguments: [
-            ["Principal": nil], ["NotPrincipal": #"{"AWS":"123456789012"}"#], ["Principal": nil, "NotPrincipal": #"{"AWS":"123456789012"}"#],
-            ["Principal": #""123456789012""#], ["Principal": "{}"], ["Principal": #"{"Aws":"123456789012"}"#], ["Principal": #"{"AWS":[]}"#],
+            ["Principal": nil], ["NotPrincipal": #"{"AWS":"123456789012"}"#],
+            ["Principal": nil, "NotPrincipal": #"{"AWS":"123456789012"}"#],
+            ["Principal": #""123456789012""#], ["Principal": "{}"], ["Principal": #"{"Aws":"123456789012"}"#],
+            ["Principal": #"{"AWS":[]}"#],
             ["Principal": #"{"AWS":5}"#],
-            ["Principal": #"{"Service":"*"}"#], ["Action": #""secretsmanager:""#], ["Action": #""secrets*:Get""#], ["Resource": #""secret""#],
-            ["Resource": #""arn:aws:secretsmanager:us-east-1""#], ["Resource": #""arn:aws:secrets*:us-east-1:1:secret:x""#],
+            ["Principal": #"{"Service":"*"}"#], ["Action": #""secretsmanager:""#], ["Action": #""secrets*:Get""#],
+            ["Resource": #""secret""#],
+            ["Resource": #""arn:aws:secretsmanager:us-east-1""#],
+            ["Resource": #""arn:aws:secrets*:us-east-1:1:secret:x""#],
             ["Sid": #""with blank""#],
         ] as [[String: String?]])
     func `secret policies are refused with Secrets Manager's message`(_ changes: [String: String?]) {
@@ -205,8 +252,10 @@ struct GrammarTests {
     }
 
     @Test(arguments: [
-        "arn:aws:iam::123456789012:user/*", "arn:aws:iam::123456789012:user/", "arn:aws:iam::1234:root", "arn:aws:iam::123456789012:group/g", "root",
-        "12345678901", "arn:aws:s3::123456789012:root", "arn:aws:iam:us-east-1:123456789012:root", "AIDAEXAMPLE", "arn:aws:sts::123456789012:root",
+        "arn:aws:iam::123456789012:user/*", "arn:aws:iam::123456789012:user/", "arn:aws:iam::1234:root",
+        "arn:aws:iam::123456789012:group/g", "root",
+        "12345678901", "arn:aws:s3::123456789012:root", "arn:aws:iam:us-east-1:123456789012:root", "AIDAEXAMPLE",
+        "arn:aws:sts::123456789012:root",
     ])
     func `an invalid principal has its own message`(_ principal: String) throws {
         let document = Self.document(.resource, ["Principal": "{\"AWS\":\"\(principal)\"}"])
@@ -217,7 +266,8 @@ struct GrammarTests {
 
     @Test func `errors quote only the start of a long value`() {
         let error = #expect(throws: PolicyError.self) {
-            try Policy(Self.document(.identity, ["Resource": "\"\(String(repeating: "x", count: 2_000))\""]), for: .identity)
+            try Policy(
+                Self.document(.identity, ["Resource": "\"\(String(repeating: "x", count: 2_000))\""]), for: .identity)
         }
         #expect(error?.message == "Resource \(String(repeating: "x", count: 100))... must be in ARN format or \"*\".")
     }

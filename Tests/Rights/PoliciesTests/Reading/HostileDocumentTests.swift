@@ -14,15 +14,18 @@ struct HostileDocumentTests {
     private static let documents = [
         Example.document(
             Example.statement(
-                principal: #"{"AWS":["123456789012","arn:aws:iam::123456789012:role/a/b","AIDAX","*"],"Service":"a.b","Federated":"c"}"#,
+                principal:
+                    #"{"AWS":["123456789012","arn:aws:iam::123456789012:role/a/b","AIDAX","*"],"Service":"a.b","Federated":"c"}"#,
                 action: #"["secretsmanager:Get*","*"]"#,
-                resource: #"["arn:aws:secretsmanager:*:*:secret:${aws:PrincipalTag/a}-${aws:username, 'x'}/*?","*"]"#, condition: condition)),
+                resource: #"["arn:aws:secretsmanager:*:*:secret:${aws:PrincipalTag/a}-${aws:username, 'x'}/*?","*"]"#,
+                condition: condition)),
         #"{"Statement":[{"Sid":"A","Effect":"Deny","NotPrincipal":{"AWS":"arn:aws:sts::123456789012:assumed-role/r/s"},"#
             + #""NotAction":"s3:?","NotResource":"arn:aws:s3"}]}"#,
     ]
 
     private static let texts = [
-        "", "*", "arn:", "arn:::::", "arn:aws:s3:::x", "é", "aé?*", "10.0.0.1", "::", "1e999", "-", "2026-12-23T", "\u{0}", "𝄞ß",
+        "", "*", "arn:", "arn:::::", "arn:aws:s3:::x", "é", "aé?*", "10.0.0.1", "::", "1e999", "-", "2026-12-23T",
+        "\u{0}", "𝄞ß",
     ]
 
     /// Returns the document with up to three random edits: characters are swapped, deleted, or replaced by or
@@ -54,9 +57,14 @@ struct HostileDocumentTests {
                 _ = policy.isPublic
                 let value = Self.texts.randomElement(using: &generator) ?? ""
                 let policies = CallerPolicies(identity: PolicySet([policy]))
-                for caller in [Example.session, .identity(arn: value, id: value), .roleSession(arn: value, roleID: nil)] {
-                    let request = AccessRequest(caller: caller, action: Action(value), resource: ResourceName(arn: value) ?? Example.secret)
-                    let explanation = policies.explain(request, resourcePolicy: policy) { key in key == .other("aws:a") ? .text(value) : .text("a*") }
+                for caller in [
+                    Example.session, .identity(arn: value, id: value), .roleSession(arn: value, roleID: nil),
+                ] {
+                    let request = AccessRequest(
+                        caller: caller, action: Action(value), resource: ResourceName(arn: value) ?? Example.secret)
+                    let explanation = policies.explain(request, resourcePolicy: policy) { key in
+                        key == .other("aws:a") ? .text(value) : .text("a*")
+                    }
                     #expect(explanation.statements.count == 2 * policy.statements.count)
                 }
             }

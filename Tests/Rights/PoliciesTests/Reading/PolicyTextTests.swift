@@ -4,10 +4,15 @@ import Testing
 
 /// Tests operations on a policy's stored text (iam.md section 1).
 struct PolicyTextTests {
-    private static let ids = ["arn:aws:iam::123456789012:user/ann": "AIDAANN", "arn:aws:iam::123456789012:role/a\"b\\c": "AROAODD", "é": "x"]
+    private static let ids = [
+        "arn:aws:iam::123456789012:user/ann": "AIDAANN", "arn:aws:iam::123456789012:role/a\"b\\c": "AROAODD", "é": "x",
+    ]
 
     @Test(arguments: [
-        (#"{"Statement":{"Principal":{"AWS":"arn:aws:iam::123456789012:user/ann"}}}"#, #"{"Statement":{"Principal":{"AWS":"AIDAANN"}}}"#),
+        (
+            #"{"Statement":{"Principal":{"AWS":"arn:aws:iam::123456789012:user/ann"}}}"#,
+            #"{"Statement":{"Principal":{"AWS":"AIDAANN"}}}"#
+        ),
         // Only `AWS` principals that have a replacement are changed; all whitespace is kept.
         (
             #" { "Id":"arn:aws:iam::123456789012:user/ann", "Statement" : [ {"Sid":"é","Principal": { "Service":"é", "AWS" : [ "*" ,"arn:aws:iam::123456789012:user/ann","é"] }},"#
@@ -18,8 +23,12 @@ struct PolicyTextTests {
                 + #"{"NotPrincipal":{"AWS":"AROAODD"},"Condition":{"StringEquals":{"AWS":"é","Principal":["é"]}}}]} "#
         ),
         // Escaped names and values are recognized too.
-        (#"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"\u00e9"}}}"#, #"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"x"}}}"#),
-        (#"{"Statement":{"Principal":"*"}}"#, #"{"Statement":{"Principal":"*"}}"#), (#"{"Principal":{"AWS":"é"}}"#, #"{"Principal":{"AWS":"é"}}"#),
+        (
+            #"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"\u00e9"}}}"#,
+            #"{"St\u0061tement":{"\u0050rincipal":{"A\u0057S":"x"}}}"#
+        ),
+        (#"{"Statement":{"Principal":"*"}}"#, #"{"Statement":{"Principal":"*"}}"#),
+        (#"{"Principal":{"AWS":"é"}}"#, #"{"Principal":{"AWS":"é"}}"#),
         (#"{"Statement":{"Principal":{"AWS":"é"}}"#, #"{"Statement":{"Principal":{"AWS":"é"}}"#), ("é", "é"), ("", ""),
     ])
     func `principals are replaced, and nothing else changes`(document: String, expected: String) {
@@ -28,7 +37,8 @@ struct PolicyTextTests {
     }
 
     @Test func `reversing the replacement restores the document`() {
-        let document = #"{"Statement":[{"Principal":{"AWS":["arn:aws:iam::123456789012:role/a\"b\\c","arn:aws:iam::123456789012:user/ann"]}}]}"#
+        let document =
+            #"{"Statement":[{"Principal":{"AWS":["arn:aws:iam::123456789012:role/a\"b\\c","arn:aws:iam::123456789012:user/ann"]}}]}"#
         let names = Dictionary(uniqueKeysWithValues: Self.ids.map { ($1, $0) })
         let stored = PolicyText.replacingPrincipals(in: document) { Self.ids[$0] }
         #expect(stored == #"{"Statement":[{"Principal":{"AWS":["AROAODD","AIDAANN"]}}]}"#)
@@ -41,7 +51,8 @@ struct PolicyTextTests {
     @Test func `the replacement closure can throw`() {
         struct Unknown: Error, Equatable { let name: String }
         #expect(throws: Unknown(name: "a")) {
-            try PolicyText.replacingPrincipals(in: #"{"Statement":{"Principal":{"AWS":["a","b"]}}}"#) { name throws(Unknown) in
+            try PolicyText.replacingPrincipals(in: #"{"Statement":{"Principal":{"AWS":["a","b"]}}}"#) {
+                name throws(Unknown) in
                 throw Unknown(name: name)
             }
         }

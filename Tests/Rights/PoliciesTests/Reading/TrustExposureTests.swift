@@ -8,8 +8,11 @@ struct TrustExposureTests {
     private static let own = "id.example.org"
     private static let github = "token.actions.githubusercontent.com"
 
-    private func statement(_ effect: String = "Allow", _ action: String, _ issuer: String?, _ condition: String = "") -> String {
-        let principal = issuer.map { #"{"Federated":"arn:aws:iam::123456789012:oidc-provider/\#($0)"}"# } ?? #"{"AWS":"*"}"#
+    private func statement(_ effect: String = "Allow", _ action: String, _ issuer: String?, _ condition: String = "")
+        -> String
+    {
+        let principal =
+            issuer.map { #"{"Federated":"arn:aws:iam::123456789012:oidc-provider/\#($0)"}"# } ?? #"{"AWS":"*"}"#
         return #"{"Effect":"\#(effect)","Action":"\#(action)","Principal":\#(principal),"Condition":{\#(condition)}}"#
     }
 
@@ -26,22 +29,33 @@ struct TrustExposureTests {
     }
 
     @Test func `a claim that selects subjects restricts a provider, even in a Deny`() throws {
-        #expect(try exposure(statement("Allow", Self.token, Self.own, #""StringLike":{"id.example.org:team":"a*"}"#)) == nil)
+        #expect(
+            try exposure(statement("Allow", Self.token, Self.own, #""StringLike":{"id.example.org:team":"a*"}"#)) == nil
+        )
         let open = statement("Allow", Self.token, Self.own)
-        #expect(try exposure(open, statement("Deny", Self.token, Self.own, #""StringNotEquals":{"id.example.org:sub":"app"}"#)) == nil)
-        #expect(try exposure(open, statement("Deny", Self.token, Self.own, #""StringEquals":{"id.example.org:sub":"eve"}"#)) != nil)
+        #expect(
+            try exposure(
+                open, statement("Deny", Self.token, Self.own, #""StringNotEquals":{"id.example.org:sub":"app"}"#))
+                == nil)
+        #expect(
+            try exposure(open, statement("Deny", Self.token, Self.own, #""StringEquals":{"id.example.org:sub":"eve"}"#))
+                != nil)
     }
 
     @Test func `a public issuer needs a condition that names an owner`() throws {
         func condition(_ subject: String) -> String { #""StringLike":{"\#(Self.github):sub":"\#(subject)"}"# }
         #expect(try exposure(statement("Allow", Self.token, Self.github, condition("repo:acme/*"))) == nil)
         let open = statement("Allow", Self.token, Self.github, condition("repo:acme*"))
-        #expect(try exposure(statement("Allow", Self.token, Self.own), open) == .publicIssuer(Self.github), "the worst exposure is reported")
+        #expect(
+            try exposure(statement("Allow", Self.token, Self.own), open) == .publicIssuer(Self.github),
+            "the worst exposure is reported")
     }
 
     @Test func `a wildcard principal admits all accounts or all issuers`() throws {
         #expect(try exposure(statement("Allow", Self.key, nil)) == .allAccounts)
         #expect(try exposure(statement("Allow", Self.token, nil)) == .allIssuers)
-        #expect(try exposure(statement("Allow", Self.key, nil, #""StringEquals":{"aws:PrincipalAccount":"123456789012"}"#)) == nil)
+        #expect(
+            try exposure(statement("Allow", Self.key, nil, #""StringEquals":{"aws:PrincipalAccount":"123456789012"}"#))
+                == nil)
     }
 }

@@ -9,7 +9,8 @@ struct TrustTests {
     /// Returns the rule broken by an `Allow` with this principal and condition, or nil.
     private func brokenRule(_ principal: String, _ condition: String) -> PolicyError.Rule? {
         let document = Example.document(
-            #"{"Effect":"Allow","Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity","Condition":\#(condition)}"#)
+            #"{"Effect":"Allow","Principal":\#(principal),"Action":"sts:AssumeRoleWithWebIdentity","Condition":\#(condition)}"#
+        )
         #expect(throws: Never.self) { try Policy(stored: document, for: .trust) }
         do throws(PolicyError) { _ = try Policy(document, for: .trust) } catch { return error.rule }
         return nil
@@ -17,23 +18,32 @@ struct TrustTests {
 
     @Test(
         arguments: [
-            (github, "StringLike", "sub", "repo:acme/*", true), (github, "StringLike", "sub", "repo:acme@*/app@*:*", true),
+            (github, "StringLike", "sub", "repo:acme/*", true),
+            (github, "StringLike", "sub", "repo:acme@*/app@*:*", true),
             (github, "StringEquals", "repository_id", "74", true), (github, "StringLike", "repository", "acme/*", true),
             (github, "StringLike", "sub", "repo:*", false), (github, "StringLike", "sub", "repo:acme*", false),
-            (github, "StringLike", "sub", "repo:*/app:*", false), (github, "StringLike", "sub", #"repo:acme/*","*"#, false),
-            (github, "StringLike", "repository_id", "7?", false), (github, "StringEquals", "sub", "${\(github):sub}", false),
-            (github, "StringNotEquals", "sub", "repo:acme/app", false), (github, "StringEqualsIfExists", "enterprise", "acme", false),
+            (github, "StringLike", "sub", "repo:*/app:*", false),
+            (github, "StringLike", "sub", #"repo:acme/*","*"#, false),
+            (github, "StringLike", "repository_id", "7?", false),
+            (github, "StringEquals", "sub", "${\(github):sub}", false),
+            (github, "StringNotEquals", "sub", "repo:acme/app", false),
+            (github, "StringEqualsIfExists", "enterprise", "acme", false),
             (github, "ForAllValues:StringEquals", "enterprise", "acme", false), (github, "Null", "sub", "false", false),
-            (github, "StringEquals", "ref", "refs/heads/main", false), ("GitLab.com:443/", "StringLike", "sub", "*", false),
-            ("gitlab.com/", "StringLike", "sub", "project_path:acme/*", true), ("gitlab.example.org", "StringLike", "sub", "*", true),
+            (github, "StringEquals", "ref", "refs/heads/main", false),
+            ("GitLab.com:443/", "StringLike", "sub", "*", false),
+            ("gitlab.com/", "StringLike", "sub", "project_path:acme/*", true),
+            ("gitlab.example.org", "StringLike", "sub", "*", true),
             ("accounts.google.com", "StringLike", "email", "*@example.org", true),
             ("accounts.google.com", "StringLike", "email", "*@gmail.com", false),
-            ("accounts.google.com", "StringLike", "email", "ann@*", false), ("accounts.google.com", "StringEquals", "aud", "1070", true),
+            ("accounts.google.com", "StringLike", "email", "ann@*", false),
+            ("accounts.google.com", "StringEquals", "aud", "1070", true),
             ("accounts.google.com", "StringEquals", "aud", "1070.apps.googleusercontent.com", false),
         ] as [(String, String, String, String, Bool)])
     func `a public issuer needs a condition that pins the owner`(row: (String, String, String, String, Bool)) {
         let (issuer, comparison, claim, value, isAccepted) = row
-        let rule = brokenRule(#"{"Federated":"\#(Self.providers)\#(issuer)"}"#, #"{"\#(comparison)":{"\#(issuer):\#(claim)":["\#(value)"]}}"#)
+        let rule = brokenRule(
+            #"{"Federated":"\#(Self.providers)\#(issuer)"}"#,
+            #"{"\#(comparison)":{"\#(issuer):\#(claim)":["\#(value)"]}}"#)
         if case .openToPublic? = rule { #expect(!isAccepted) } else { #expect(isAccepted && rule == nil) }
     }
 
@@ -49,20 +59,28 @@ struct TrustTests {
 
     @Test func `a condition key refers to a claim of one issuer only`() {
         for (issuer, key, claim) in [
-            ("h.org/T/", "h.org/t:Ref", "ref"), ("h.org/t", "H.org:443/t/:ref", "ref"), ("h.org", "h.org:443:ref", "ref"),
-            ("h.org", "h.org:2fa", "2fa"), ("h.org", "h.org:custom:team", "custom:team"), ("h.org:8443", "h.org:8443:ref", "ref"),
-            ("h.org", "h.org:8443:ref", nil), ("h.org", "h.org:8443/t:ref", nil), ("h.org:8443", "h.org:ref", nil), ("h.org", "h.org/t:ref", nil),
+            ("h.org/T/", "h.org/t:Ref", "ref"), ("h.org/t", "H.org:443/t/:ref", "ref"),
+            ("h.org", "h.org:443:ref", "ref"),
+            ("h.org", "h.org:2fa", "2fa"), ("h.org", "h.org:custom:team", "custom:team"),
+            ("h.org:8443", "h.org:8443:ref", "ref"),
+            ("h.org", "h.org:8443:ref", nil), ("h.org", "h.org:8443/t:ref", nil), ("h.org:8443", "h.org:ref", nil),
+            ("h.org", "h.org/t:ref", nil),
             ("kms", "kms:ViaService", nil), ("kms", "kms:sub", "sub"), ("dex", "dex:ref", "ref"),
         ] as [(String, String, String?)] {
-            #expect(Issuer(url: "https://\(issuer)")?.claim(referencedBy: ConditionKey(key)) == claim, "\(issuer) \(key)")
+            #expect(
+                Issuer(url: "https://\(issuer)")?.claim(referencedBy: ConditionKey(key)) == claim, "\(issuer) \(key)")
         }
-        for port in [":", ":0", ":080", ":+80", ":65536", ":1:2"] { #expect(Issuer(url: "https://h.org\(port)") == nil) }
+        for port in [":", ":0", ":080", ":+80", ":65536", ":1:2"] {
+            #expect(Issuer(url: "https://h.org\(port)") == nil)
+        }
     }
 
     @Test func `providers with different accounts or paths are distinct`() {
         let arn = Self.providers + "h.org/t/"
         #expect(Issuer.isProvider(arn, namedBy: Self.providers + "h.org/t"))
-        for other in [Self.providers + "h.org/T", Self.providers + "h.org", "arn:aws:iam::999988887777:oidc-provider/h.org/t/"] {
+        for other in [
+            Self.providers + "h.org/T", Self.providers + "h.org", "arn:aws:iam::999988887777:oidc-provider/h.org/t/",
+        ] {
             #expect(!Issuer.isProvider(arn, namedBy: other))
         }
     }

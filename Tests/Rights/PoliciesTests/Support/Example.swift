@@ -10,8 +10,10 @@ enum Example {
 
     static let user = Caller.identity(arn: "arn:aws:iam::123456789012:user/team/ann", id: "AIDAANNANNANNANNANNAN")
     static let foreignUser = Caller.identity(arn: "arn:aws:iam::999988887777:user/eve", id: "AIDAEVEEVEEVEEVEEVEEV")
-    static let session = Caller.roleSession(arn: "arn:aws:sts::123456789012:assumed-role/Reader/s1", roleID: "AROAREADERREADERREADE")
-    static let foreignSession = Caller.roleSession(arn: "arn:aws:sts::999988887777:assumed-role/Reader/s1", roleID: "AROAOTHEROTHEROTHEROT")
+    static let session = Caller.roleSession(
+        arn: "arn:aws:sts::123456789012:assumed-role/Reader/s1", roleID: "AROAREADERREADERREADE")
+    static let foreignSession = Caller.roleSession(
+        arn: "arn:aws:sts::999988887777:assumed-role/Reader/s1", roleID: "AROAOTHEROTHEROTHEROT")
     static let root = Caller.root(of: account)
 
     static func resource(_ arn: String) -> ResourceName {
@@ -19,7 +21,9 @@ enum Example {
         return name
     }
 
-    static func request(_ caller: Caller = user, _ action: Action = read, on resource: ResourceName = secret) -> AccessRequest {
+    static func request(_ caller: Caller = user, _ action: Action = read, on resource: ResourceName = secret)
+        -> AccessRequest
+    {
         AccessRequest(caller: caller, action: action, resource: resource)
     }
 
@@ -30,7 +34,8 @@ enum Example {
 
     /// Returns a statement. Every argument except `effect` is JSON.
     static func statement(
-        _ effect: String = "Allow", principal: String? = nil, action: String = #""*""#, resource: String = #""*""#, condition: String? = nil
+        _ effect: String = "Allow", principal: String? = nil, action: String = #""*""#, resource: String = #""*""#,
+        condition: String? = nil
     ) -> String {
         var members = [#""Effect":"\#(effect)""#, #""Action":\#(action)"#, #""Resource":\#(resource)"#]
         if let principal { members.append(#""Principal":\#(principal)"#) }

@@ -17,5 +17,7 @@ extension Statement {
 }
 
 extension PolicySet {
-    func findings(on request: AccessRequest, _ context: RequestContext) -> StatementMatches { matchingStatements(on: request, context, StepBudget(.max)) }
+    func findings(on request: AccessRequest, _ context: RequestContext) -> StatementMatches {
+        matchingStatements(on: request, context, StepBudget(.max))
+    }
 }

@@ -20,9 +20,12 @@ struct PolicyScenario {
     }
 
     func policies() throws -> CallerPolicies {
-        func set(_ statements: [String], _ use: PolicyUse = .identity) throws -> PolicySet { PolicySet([try Self.policy(statements, use)]) }
+        func set(_ statements: [String], _ use: PolicyUse = .identity) throws -> PolicySet {
+            PolicySet([try Self.policy(statements, use)])
+        }
         return CallerPolicies(
-            identity: try set(identity), permissionsBoundary: try boundary.map { try set($0) }, session: try session.map { try set($0, .session) })
+            identity: try set(identity), permissionsBoundary: try boundary.map { try set($0) },
+            session: try session.map { try set($0, .session) })
     }
 
     func resourcePolicy() throws -> Policy? { try resource.map { try Self.policy($0, use) } }
@@ -30,10 +33,12 @@ struct PolicyScenario {
     /// An empty list yields a policy that applies to no request.
     private static func policy(_ statements: [String], _ use: PolicyUse) throws -> Policy {
         let silent = Example.statement(principal: use.hasPrincipals ? #""*""# : nil, action: #""none:None""#)
-        return try Policy(stored: Example.document((statements.isEmpty ? [silent] : statements).joined(separator: ",")), for: use)
+        return try Policy(
+            stored: Example.document((statements.isEmpty ? [silent] : statements).joined(separator: ",")), for: use)
     }
 
-    func decide(_ request: AccessRequest = Example.request(), _ values: [String: ContextValue] = [:]) throws -> Decision {
+    func decide(_ request: AccessRequest = Example.request(), _ values: [String: ContextValue] = [:]) throws -> Decision
+    {
         try policies().decide(request, resourcePolicy: try resourcePolicy(), context: context(values))
     }
 }

@@ -30,8 +30,11 @@ extension Call {
     func propose(
         _ changes: [KeyChange], of key: LoadedKey, answer: PlainOutput = PlainOutput { _ in }
     ) throws(APIError) -> Reply<PlainOutput> {
-        let command = ChangeKeys(basis: key.basis, changes: changes, revocation: changes.count == 1 ? key.record.revocation(by: changes[0]) : nil)
-        return try services.changes.propose(.changeKeys(command), in: key.id.account, self).map { outcome throws(APIError) in
+        let command = ChangeKeys(
+            basis: key.basis, changes: changes,
+            revocation: changes.count == 1 ? key.record.revocation(by: changes[0]) : nil)
+        return try services.changes.propose(.changeKeys(command), in: key.id.account, self).map {
+            outcome throws(APIError) in
             if case .failed(let failure) = outcome { throw APIError(failure) }
             return answer
         }

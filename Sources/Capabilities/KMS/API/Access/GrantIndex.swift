@@ -25,7 +25,9 @@ struct GrantIndex: Sendable {
     mutating func insert(_ grant: KeyGrant) {
         remove(grant.id)
         grantees[grant.id] = grant.grantee
-        update(grant.grantee) { grants in grants.insert(grant, at: grants.firstIndex { $0.id > grant.id } ?? grants.count) }
+        update(grant.grantee) { grants in
+            grants.insert(grant, at: grants.firstIndex { $0.id > grant.id } ?? grants.count)
+        }
     }
 
     mutating func remove(_ id: String) {

@@ -20,12 +20,15 @@ package final class KMSKeyCache: Component {
         let keyID: String
         let owner: AccountID
 
-        package init(rights: CallerRights, keyID: String, owner: AccountID) { 
-        self.rights = rights
-        self.keyID = keyID
-        self.owner = owner }
+        package init(rights: CallerRights, keyID: String, owner: AccountID) {
+            self.rights = rights
+            self.keyID = keyID
+            self.owner = owner
+        }
 
-        package static func == (a: Writer, b: Writer) -> Bool { a.rights === b.rights && a.keyID == b.keyID && a.owner == b.owner }
+        package static func == (a: Writer, b: Writer) -> Bool {
+            a.rights === b.rights && a.keyID == b.keyID && a.owner == b.owner
+        }
 
         package func hash(into hasher: inout Hasher) {
             hasher.combine(ObjectIdentifier(rights))
@@ -41,10 +44,11 @@ package final class KMSKeyCache: Component {
     /// The value of ``Applier/accountIndex`` at the last ``everySecond()``.
     private let sweptIndex = Atomic<UInt64>(0)
 
-    init(store: StateStore, applier: Applier) { 
-    self.store = store
-    self.applier = applier
-    inventory = KeyInventory(store: store) }
+    init(store: StateStore, applier: Applier) {
+        self.store = store
+        self.applier = applier
+        inventory = KeyInventory(store: store)
+    }
 
     package func key(_ name: KeyName) throws(APIError) -> LoadedKey? {
         if let known = keys.value(for: name, where: { $0.appliedIndex >= applier.accountIndex }) { return known }
@@ -56,7 +60,9 @@ package final class KMSKeyCache: Component {
 
     /// Returns the key if the writer is cached as authorized to use it for any secret.
     package func key(allowedTo writer: Writer) -> LoadedKey? {
-        guard let known = writers.withLock({ $0[writer] }), known.appliedIndex >= applier.accountIndex else { return nil }
+        guard let known = writers.withLock({ $0[writer] }), known.appliedIndex >= applier.accountIndex else {
+            return nil
+        }
         return known
     }
 
@@ -97,8 +103,10 @@ package final class LoadedKey: Sendable {
     }
 
     /// - Parameter record: The key's current record, or a proposed one that is not stored yet.
-    init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError) {
-        guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)), let policy = try? Policy(stored: record.policy, for: .key)
+    init(_ record: KeyRecord, basis: AccessBasis, appliedIndex: UInt64 = 0, in inventory: KeyInventory) throws(APIError)
+    {
+        guard let name = ResourceName(arn: record.id.arn(in: inventory.store.scope)),
+            let policy = try? Policy(stored: record.policy, for: .key)
         else { throw .internalFailure }
         self.record = record
         self.basis = basis
@@ -119,7 +127,9 @@ package final class LoadedKey: Sendable {
     package var failure: KeyFailure? { record.failure(in: store.scope) }
 
     func requireEnabled() throws(APIError) { if let failure { throw APIError(key: failure) } }
-    func requireNotPendingDeletion() throws(APIError) { if case .pendingDeletion = record.state { try requireEnabled() } }
+    func requireNotPendingDeletion() throws(APIError) {
+        if case .pendingDeletion = record.state { try requireEnabled() }
+    }
 
     /// - Parameter generation: Nil selects the newest generation.
     /// - Throws: If the key is not enabled.
@@ -134,7 +144,9 @@ package final class LoadedKey: Sendable {
 
     func aliases() throws(APIError) -> [String] { try inventory.aliases(of: id, basis) }
     func grantCount() throws(APIError) -> Int { try inventory.grantCount(on: id, basis) }
-    func grants(for caller: Caller) throws(APIError) -> [GrantIndex.Grantee] { try inventory.grants(on: id, for: caller, basis) }
+    func grants(for caller: Caller) throws(APIError) -> [GrantIndex.Grantee] {
+        try inventory.grants(on: id, for: caller, basis)
+    }
     func grant(_ grantID: String) throws(APIError) -> KeyGrant? { try store.runQuery { try $0.grant(grantID, on: id) } }
 }
 
@@ -143,6 +155,9 @@ extension Policy {
     ///
     /// - Parameter principal: Must match ``KMSShapes/principal``, so that it needs no JSON escaping.
     package init(allowing principal: String) throws(PolicyError) {
-        try self.init(stored: #"{"Statement":{"Effect":"Allow","Principal":{"AWS":"\#(principal)"},"Action":"*","Resource":"*"}}"#, for: .key)
+        try self.init(
+            stored:
+                #"{"Statement":{"Effect":"Allow","Principal":{"AWS":"\#(principal)"},"Action":"*","Resource":"*"}}"#,
+            for: .key)
     }
 }

@@ -9,7 +9,9 @@ internal import State
 struct AnyResource: KMSSubject {
     var use = KeyUse()
 
-    func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) { try call.require(action, on: "*", rights, use) }
+    func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) {
+        try call.require(action, on: "*", rights, use)
+    }
 }
 
 /// An alias in the caller's account that is to be created, updated or deleted. Only the caller's identity policies
@@ -21,14 +23,18 @@ struct NamedAlias: KMSSubject {
         guard name.hasPrefix("alias/"), name != "alias/" else {
             throw APIError(
                 .validation,
-                #"Alias must start with the prefix "alias/". Please see https://docs.aws.amazon.com/kms/latest/developerguide/kms-alias.html"#)
+                #"Alias must start with the prefix "alias/". Please see https://docs.aws.amazon.com/kms/latest/developerguide/kms-alias.html"#
+            )
         }
         guard !name.hasPrefix(KMS.reservedAliasPrefix) else {
-            throw APIError(.kms(.notAuthorized), "The alias name for a customer managed CMK cannot begin with alias/aws/.")
+            throw APIError(
+                .kms(.notAuthorized), "The alias name for a customer managed CMK cannot begin with alias/aws/.")
         }
         // The AWS model's pattern allows a colon, but its documentation does not. With a colon, an alias could be
         // mistaken for the end of an ARN.
-        guard !name.contains(":") else { throw APIError(.kms(.invalidAliasName), "\(name) contains invalid characters for an alias") }
+        guard !name.contains(":") else {
+            throw APIError(.kms(.invalidAliasName), "\(name) contains invalid characters for an alias")
+        }
         self.name = name
     }
 
@@ -56,10 +62,11 @@ struct NamedKey: KMSSubject {
         self.use.alias = name.aliasName
     }
 
-    init(inCiphertext id: KeyID, _ use: KeyUse) { 
-    name = .key(id)
-    self.use = use
-    redactedName = "the resource associated with this ciphertext" }
+    init(inCiphertext id: KeyID, _ use: KeyUse) {
+        name = .key(id)
+        self.use = use
+        redactedName = "the resource associated with this ciphertext"
+    }
 
     func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> LoadedKey {
         let key = try call.services.keys.key(name)
@@ -85,17 +92,28 @@ struct GrantToRetire: KMSSubject {
     /// Whether the caller must not learn that the key or the grant does not exist.
     let hidesAbsence: Bool
 
-    func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (key: LoadedKey, grant: KeyGrant) {
+    func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (
+        key: LoadedKey, grant: KeyGrant
+    ) {
         guard case .key = key, let key = try call.services.keys.key(key), let grant = try key.grant(id) else {
             throw hidesAbsence ? call.opaqueDenial(of: action, on: "this resource") : .grantNotFound(id)
         }
         call.record(key: self.key)
         let check = KeyCheck(call, rights, key, KeyUse())
-        let principals = [grant.retiringPrincipal, call.rootARN(of: grant.issuer), grant.scope.operations.contains(KMS.RetireGrant.name) ? grant.grantee : nil]
+        let principals = [
+            grant.retiringPrincipal, call.rootARN(of: grant.issuer),
+            grant.scope.operations.contains(KMS.RetireGrant.name) ? grant.grantee : nil,
+        ]
         for case let principal? in principals {
-            if let policy = try? Policy(allowing: principal), try check.decide(action, by: policy, of: call.account).isAllowed { return (key, grant) }
+            if let policy = try? Policy(allowing: principal),
+                try check.decide(action, by: policy, of: call.account).isAllowed
+            {
+                return (key, grant)
+            }
         }
-        throw APIError(.accessDenied, "User: \(call.principal.arn) is not authorized to perform: kms:RetireGrant on resource: \(key.arn)")
+        throw APIError(
+            .accessDenied,
+            "User: \(call.principal.arn) is not authorized to perform: kms:RetireGrant on resource: \(key.arn)")
     }
 }
 

@@ -13,7 +13,8 @@ extension Action {
     package var isAllowedCrossAccount: Bool { Self.crossAccountOperations.contains(operation) }
     fileprivate var operation: String { String(name.dropFirst("kms:".count)) }
 
-    private static let crossAccountOperations = Set((KMSShapes.grantOperation.values ?? []) + ["GetKeyRotationStatus", "ListGrants", "RevokeGrant"])
+    private static let crossAccountOperations = Set(
+        (KMSShapes.grantOperation.values ?? []) + ["GetKeyRotationStatus", "ListGrants", "RevokeGrant"])
 }
 
 /// Authorizes a caller against a key's policy, its grants, and the caller's identity policies (kms-api.md 7.3).
@@ -57,27 +58,37 @@ package struct KeyCheck<Origin: RequestOrigin> {
     /// Like ``decide(_:)``, but for all requests that differ only in the condition keys for which `isUnknown` is true.
     ///
     /// - Parameter action: An action that can be allowed across accounts.
-    package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (prospect: ConditionalAccess, grant: KeyGrant?) {
+    package func conditionalAccess(of action: Action, isUnknown: (ConditionKey) -> Bool) throws(APIError) -> (
+        prospect: ConditionalAccess, grant: KeyGrant?
+    ) {
         func prospect(on name: ResourceName, by policy: Policy) -> ConditionalAccess {
             let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
-            return facts.rights.policies.conditionalAccess(of: request, resourcePolicy: policy, isUnknown: isUnknown) { try? value($0) }
+            return facts.rights.policies.conditionalAccess(of: request, resourcePolicy: policy, isUnknown: isUnknown) {
+                try? value($0)
+            }
         }
         let byPolicy = prospect(on: key.name, by: key.policy)
-        guard !byPolicy.isForbidden, !byPolicy.isPossible || !byPolicy.requiredAllows.isEmpty else { return (byPolicy, nil) }
+        guard !byPolicy.isForbidden, !byPolicy.isPossible || !byPolicy.requiredAllows.isEmpty else {
+            return (byPolicy, nil)
+        }
         let granted = try firstGrant(covering: action) { grant, policy -> (ConditionalAccess, KeyGrant?)? in
             var granted = prospect(on: name(for: grant.issuer), by: policy)
             granted.denials = byPolicy.denials
-            return granted.isPossible && (granted.requiredAllows.isEmpty || !byPolicy.isPossible) ? (granted, grant) : nil
+            return granted.isPossible && (granted.requiredAllows.isEmpty || !byPolicy.isPossible)
+                ? (granted, grant) : nil
         }
         return granted ?? (byPolicy, nil)
     }
 
     /// Returns the first non-nil result of `body` over the caller's grants that cover `action`.
-    private func firstGrant<Found>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Found?) throws(APIError) -> Found? {
+    private func firstGrant<Found>(covering action: Action, _ body: (KeyGrant, Policy) throws(APIError) -> Found?)
+        throws(APIError) -> Found?
+    {
         for grantee in try key.grants(for: facts.rights.caller) {
             // All grants of one issuer lead to the same decision, and there may be thousands.
             var tried: Set<AccountID> = []
-            for grant in grantee.grants where isCovered(action, by: grant.scope) && tried.insert(grant.issuer).inserted {
+            for grant in grantee.grants where isCovered(action, by: grant.scope) && tried.insert(grant.issuer).inserted
+            {
                 if let found = try body(grant, grantee.policy) { return found }
             }
         }
@@ -90,7 +101,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
         try decide(action, on: name(for: account), by: policy)
     }
 
-    private func name(for issuer: AccountID) -> ResourceName { ResourceName(arn: key.arn, owner: issuer.description) ?? key.name }
+    private func name(for issuer: AccountID) -> ResourceName {
+        ResourceName(arn: key.arn, owner: issuer.description) ?? key.name
+    }
 
     private func isCovered(_ action: Action, by grant: KeyGrant.Scope) -> Bool {
         guard grant.operations.contains(action.operation) else { return false }
@@ -105,7 +118,9 @@ package struct KeyCheck<Origin: RequestOrigin> {
         let request = AccessRequest(caller: facts.rights.caller, action: action, resource: name)
         let decision = facts.rights.policies.decide(request, resourcePolicy: policy) { conditionKey in
             if !conditionKey.isSameForAllCalls, !conditionKey.isKMSCondition { isSameForAllCalls = false }
-            if case .other(let name) = conditionKey, name.hasPrefix(KeyUse.contextPrefix) { usesEncryptionContext = true }
+            if case .other(let name) = conditionKey, name.hasPrefix(KeyUse.contextPrefix) {
+                usesEncryptionContext = true
+            }
             do throws(APIError) { return try value(conditionKey) } catch {
                 failure = error
                 return nil
@@ -119,13 +134,16 @@ package struct KeyCheck<Origin: RequestOrigin> {
         if let value = conditionOverrides[conditionKey] { return value }
         switch conditionKey {
         case .known(.resourceAccount): return .text(key.name.account)
-        case .resourceTag(let name): return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
+        case .resourceTag(let name):
+            return ContextValue(tagValues: key.record.tags.filter { $0.key.rawValue.lowercased() == name }.map(\.value))
         case .other("kms:calleraccount"): return .text(facts.call.principal.account)
         case .other("kms:resourcealiases"): return .texts(try key.aliases())
         case .other(let name) where name.hasPrefix(KeyUse.contextPrefix):
             // Condition keys are case-insensitive, so a second spelling of a name must not be able to bypass a Deny.
             guard case .texts? = use.value(conditionKey) else { return use.value(conditionKey) }
-            throw APIError(.accessDenied, "A policy asks for a name that the encryption context has twice, in different letter case.")
+            throw APIError(
+                .accessDenied,
+                "A policy asks for a name that the encryption context has twice, in different letter case.")
         default: return use.value(conditionKey) ?? facts.value(conditionKey)
         }
     }

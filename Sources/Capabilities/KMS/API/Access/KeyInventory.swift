@@ -69,7 +69,8 @@ final class KeyInventory: Sendable {
     let store: StateStore
     private let accounts = Mutex<[AccountID: Account]>([:])
     private let aliasCache = SharedCache<KeyID, (basis: AccessBasis, names: [String])>(countMax: cachedResultCountMax)
-    private let grantCache = SharedCache<GrantCacheKey, (basis: AccessBasis, grantees: [GrantIndex.Grantee])>(countMax: cachedResultCountMax)
+    private let grantCache = SharedCache<GrantCacheKey, (basis: AccessBasis, grantees: [GrantIndex.Grantee])>(
+        countMax: cachedResultCountMax)
 
     init(store: StateStore) { self.store = store }
 
@@ -121,7 +122,9 @@ final class KeyInventory: Sendable {
 
     // MARK: Loading
 
-    private func read<Value: Sendable>(_ basis: AccessBasis, _ query: (inout Contents) throws -> Value) throws(APIError) -> Value {
+    private func read<Value: Sendable>(_ basis: AccessBasis, _ query: (inout Contents) throws -> Value) throws(APIError)
+        -> Value
+    {
         let account = accounts.withLock { accounts in
             let account = accounts[basis.account] ?? Account(revision: basis.revision)
             accounts[basis.account] = account

@@ -9,9 +9,10 @@ final class KeyResource: CapabilityResource {
     private let key: LoadedKey
     private let use: KeyUse
 
-    init(_ key: LoadedKey, _ use: KeyUse) { 
-    self.key = key
-    self.use = use }
+    init(_ key: LoadedKey, _ use: KeyUse) {
+        self.key = key
+        self.use = use
+    }
 
     func canRestrictRoot(_ call: Call) -> Bool { true }
 
@@ -22,7 +23,8 @@ final class KeyResource: CapabilityResource {
 
     func describe(_ call: Call, _ rights: CallerRights, input: @escaping ConditionValues) -> ResourceDescription {
         let check = KeyCheck(call, rights, key, use)
-        return ResourceDescription(name: key.name, displayName: key.arn, policy: key.policy, conditions: input) { action throws(APIError) in
+        return ResourceDescription(name: key.name, displayName: key.arn, policy: key.policy, conditions: input) {
+            action throws(APIError) in
             try check.decide(action).decision
         }
     }
@@ -32,7 +34,9 @@ final class KeyResource: CapabilityResource {
     }
 
     func isOutdated(by error: APIError) -> Bool { false }
-    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) { fields.add(key: .key(key.id), in: scope) }
+    func record(in fields: inout AuditFields, scope: ARNScope, lookingInto store: StateStore?) {
+        fields.add(key: .key(key.id), in: scope)
+    }
 }
 
 extension Authorizer {

@@ -44,8 +44,10 @@ package struct KeyUse: Sendable {
         case .known(.calledViaFirst), .known(.calledViaLast): return via.map { .text("\($0.service).amazonaws.com") }
         case .other("kms:viaservice"): return via.map { .text("\($0.service).\($0.region).amazonaws.com") }
         case .other("kms:requestalias"): return alias.map { .text($0) }
-        case .other("kms:encryptioncontextkeys"): return context.pairs.isEmpty ? nil : .texts(context.pairs.map(\.key.rawValue))
-        case .other("kms:encryptionalgorithm"): return directContext == nil && via == nil ? nil : .text(KMSShapes.symmetric)
+        case .other("kms:encryptioncontextkeys"):
+            return context.pairs.isEmpty ? nil : .texts(context.pairs.map(\.key.rawValue))
+        case .other("kms:encryptionalgorithm"):
+            return directContext == nil && via == nil ? nil : .text(KMSShapes.symmetric)
         case .other("kms:keyspec"), .other("kms:customermasterkeyspec"): return .text(KMSShapes.symmetric)
         case .other("kms:keyusage"), .other("kms:customermasterkeyusage"): return .text("ENCRYPT_DECRYPT")
         case .other("kms:keyorigin"): return .text("AWS_KMS")

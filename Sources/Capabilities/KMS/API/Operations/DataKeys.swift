@@ -14,13 +14,17 @@ extension KMS {
 
             init(reading members: inout Members) {
                 cipher = CipherInput(reading: &members)
-                let bySpec: Int64? = members.optional("KeySpec", StringShape(oneOf: ["AES_256", "AES_128"])).map { $0 == "AES_128" ? 16 : 32 }
+                let bySpec: Int64? = members.optional("KeySpec", StringShape(oneOf: ["AES_256", "AES_128"])).map {
+                    $0 == "AES_128" ? 16 : 32
+                }
                 lengths = [bySpec, members.optional("NumberOfBytes", KMSShapes.byteCount)].compactMap { $0 }
                 options = CipherOptions(reading: &members)
             }
 
             fileprivate func key(_ call: Call) throws(APIError) -> NamedKey {
-                guard lengths.count == 1 else { throw APIError(.validation, "Please specify either number of bytes or key spec.") }
+                guard lengths.count == 1 else {
+                    throw APIError(.validation, "Please specify either number of bytes or key spec.")
+                }
                 return try cipher.encryptingKey(call)
             }
         }
@@ -42,7 +46,9 @@ extension KMS {
         }
     }
 
-    private static func dataKey(_ input: GenerateDataKey.Input, under key: LoadedKey, includesPlaintext: Bool, _ call: Call) throws(APIError) -> PlainOutput {
+    private static func dataKey(
+        _ input: GenerateDataKey.Input, under key: LoadedKey, includesPlaintext: Bool, _ call: Call
+    ) throws(APIError) -> PlainOutput {
         let plaintext = SecretBytes.random(count: Int(input.lengths[0]))
         let blob = try input.cipher.encrypt(plaintext, under: key, call)
         return try input.options.answer { json in

@@ -19,14 +19,18 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.list.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.list.keyID, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let grantee = try input.grantee.map { name throws(APIError) in try call.grantPrincipal(name) }
             func isWanted(_ grant: KeyGrant) -> Bool { grantee == nil || grant.grantee == grantee }
             let window = try input.list.paging.window(of: key.arn, defaultLimit: KMSPaging.defaultGrantLimit, call)
             let grants = try call.store.runQuery { store -> [KeyGrant] in
-                guard let id = input.grantID else { return try store.grants(on: key.id, after: window.after, limit: window.limit, where: isWanted) }
+                guard let id = input.grantID else {
+                    return try store.grants(on: key.id, after: window.after, limit: window.limit, where: isWanted)
+                }
                 return [try store.grant(id, on: key.id)].compactMap { $0 }.filter(isWanted)
             }
             return try input.list.paging.page(of: grants, about: key.arn, call)
@@ -47,8 +51,11 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
-            guard ResourceName(arn: input.retiringPrincipal)?.account ?? input.retiringPrincipal == call.principal.account else {
-                throw APIError(.kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
+            guard
+                ResourceName(arn: input.retiringPrincipal)?.account ?? input.retiringPrincipal == call.principal.account
+            else {
+                throw APIError(
+                    .kms(.invalidARN), "The retiring principal must be one of your account: \(input.retiringPrincipal)")
             }
             let principal = try call.grantPrincipal(input.retiringPrincipal)
             let grants = try call.store.runQuery { try $0.grants(retiredBy: principal) }
@@ -62,8 +69,11 @@ extension KMSPaging {
 
     fileprivate func page(of grants: [KeyGrant], about subject: String, _ call: Call) throws(APIError) -> PlainOutput {
         /// Returns the principal's ARN, or its unique ID if the principal was deleted.
-        @Sendable func displayName(_ principal: String) -> String { (try? call.services.identities.arn(ofPrincipal: principal)) ?? principal }
-        return try page("Grants", grants, of: subject, defaultLimit: Self.defaultGrantLimit, call, sortKey: \.id) { json, grant in
+        @Sendable func displayName(_ principal: String) -> String {
+            (try? call.services.identities.arn(ofPrincipal: principal)) ?? principal
+        }
+        return try page("Grants", grants, of: subject, defaultLimit: Self.defaultGrantLimit, call, sortKey: \.id) {
+            json, grant in
             json.member("KeyId", grant.key.arn(in: call.services.scope))
             json.member("GrantId", grant.id)
             json.member("Name", grant.name ?? "")

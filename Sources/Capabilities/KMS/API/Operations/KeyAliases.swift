@@ -19,7 +19,9 @@ extension KMS {
 
             /// The key that the alias will point to.
             fileprivate func targetKey(_ call: Call) throws(APIError) -> NamedKey {
-                guard try call.keyName(target).aliasName == nil else { throw APIError(.validation, "Aliases must refer to keys. Not aliases") }
+                guard try call.keyName(target).aliasName == nil else {
+                    throw APIError(.validation, "Aliases must refer to keys. Not aliases")
+                }
                 return try NamedKey(target, call)
             }
         }
@@ -29,13 +31,15 @@ extension KMS {
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try key.requireRoom(forAlias: input.name)
             guard try call.authorize(on: try NamedAlias(input.name)) == nil else {
-                throw APIError(.kms(.alreadyExists), "An alias with the name \(call.arn(ofAlias: input.name)) already exists")
+                throw APIError(
+                    .kms(.alreadyExists), "An alias with the name \(call.arn(ofAlias: input.name)) already exists")
             }
             // The count includes the aliases of the two default keys.
             guard try call.services.keys.inventory.aliasCount(key.basis) <= aliasesPerAccountMax + 1 else {
                 throw APIError(.limitExceeded, "An account can have \(aliasesPerAccountMax) aliases.")
             }
-            return try call.propose([.alias(KeyAlias(name: input.name, key: key.id, createdAt: call.now, changedAt: call.now))], of: key)
+            return try call.propose(
+                [.alias(KeyAlias(name: input.name, key: key.id, createdAt: call.now, changedAt: call.now))], of: key)
         }
     }
 
@@ -49,7 +53,8 @@ extension KMS {
             _ = try call.authorize(on: try NamedKey(old.key.uuid, call))
             let key = try call.authorize(on: try input.targetKey(call))
             try key.requireRoom(forAlias: input.name)
-            return try call.propose([.alias(KeyAlias(name: old.name, key: key.id, createdAt: old.createdAt, changedAt: call.now))], of: key)
+            return try call.propose(
+                [.alias(KeyAlias(name: old.name, key: key.id, createdAt: old.createdAt, changedAt: call.now))], of: key)
         }
     }
 
@@ -64,7 +69,8 @@ extension KMS {
 
         static func perform(_ input: Input, on alias: KeyAlias?, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             guard let alias else { throw call.aliasNotFound(input.name) }
-            return try call.propose([.removeAlias(input.name)], of: try call.authorize(on: try NamedKey(alias.key.uuid, call)))
+            return try call.propose(
+                [.removeAlias(input.name)], of: try call.authorize(on: try NamedKey(alias.key.uuid, call)))
         }
     }
 
@@ -73,9 +79,10 @@ extension KMS {
             let keyID: String?
             let paging: KMSPaging
 
-            init(reading members: inout Members) { 
-            keyID = members.optional("KeyId", KMSShapes.keyID)
-            paging = KMSPaging(reading: &members) }
+            init(reading members: inout Members) {
+                keyID = members.optional("KeyId", KMSShapes.keyID)
+                paging = KMSPaging(reading: &members)
+            }
         }
 
         static func subject(of input: Input, _ call: Call) -> AnyResource { AnyResource() }
@@ -88,12 +95,18 @@ extension KMS {
                     throw APIError(key: name.notFound(in: call.services.scope))
                 }
                 let names = try key.aliases()
-                aliases = try call.store.runQuery { store in try names.compactMap { try store.alias($0, of: call.account) } }.filter { $0.key == key.id }
+                aliases = try call.store.runQuery { store in
+                    try names.compactMap { try store.alias($0, of: call.account) }
+                }.filter { $0.key == key.id }
             } else {
                 let window = try input.paging.window(of: "", defaultLimit: 50, call)
-                aliases = try call.store.runQuery { try $0.aliases(of: call.account, after: window.after, limit: window.limit) }
+                aliases = try call.store.runQuery {
+                    try $0.aliases(of: call.account, after: window.after, limit: window.limit)
+                }
             }
-            return try input.paging.page("Aliases", aliases, of: input.keyID ?? "", defaultLimit: 50, call, sortKey: \.name) { json, alias in
+            return try input.paging.page(
+                "Aliases", aliases, of: input.keyID ?? "", defaultLimit: 50, call, sortKey: \.name
+            ) { json, alias in
                 json.member("AliasName", alias.name)
                 json.member("AliasArn", call.arn(ofAlias: alias.name))
                 json.member("TargetKeyId", alias.key.uuid)
@@ -107,7 +120,9 @@ extension KMS {
 extension Call {
     func arn(ofAlias name: String) -> String { services.scope.kmsARN(account: account, name) }
 
-    fileprivate func aliasNotFound(_ name: String) -> APIError { APIError(key: KeyName.alias(account, name).notFound(in: services.scope)) }
+    fileprivate func aliasNotFound(_ name: String) -> APIError {
+        APIError(key: KeyName.alias(account, name).notFound(in: services.scope))
+    }
 }
 
 extension LoadedKey {

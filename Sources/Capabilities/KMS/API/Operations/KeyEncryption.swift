@@ -20,7 +20,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.cipher.encryptingKey(call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try input.cipher.encryptingKey(call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let blob = try input.cipher.encrypt(input.plaintext, under: key, call)
@@ -45,7 +47,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try input.cipher.key(decrypting: input.blob, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try input.cipher.key(decrypting: input.blob, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let (generation, plaintext) = try input.cipher.decrypt(input.blob, under: key, call)
@@ -80,21 +84,31 @@ extension KMS {
             /// Whether the destination is the same key. Policies see this as `kms:ReEncryptOnSameKey`.
             let isDestination: Bool
 
-            func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (key: LoadedKey, isDestination: Bool) {
+            func resolveAndAuthorize(_ action: Action, _ call: Call, _ rights: CallerRights) throws(APIError) -> (
+                key: LoadedKey, isDestination: Bool
+            ) {
                 (try key.resolveAndAuthorize(Action("kms:ReEncryptFrom"), call, rights), isDestination)
             }
         }
 
-        private static func conditionValues(onSameKey isSame: Bool) -> [String: ContextValue] { ["kms:reencryptonsamekey": .flag(isSame)] }
+        private static func conditionValues(onSameKey isSame: Bool) -> [String: ContextValue] {
+            ["kms:reencryptonsamekey": .flag(isSame)]
+        }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> Source {
-            let isSame = try call.services.keys.key(try call.keyName(input.destination.keyID ?? ""))?.id == input.blob.generation?.key
-            return Source(key: try input.source.key(decrypting: input.blob, conditionValues: conditionValues(onSameKey: isSame), call), isDestination: isSame)
+            let isSame =
+                try call.services.keys.key(try call.keyName(input.destination.keyID ?? ""))?.id
+                == input.blob.generation?.key
+            return Source(
+                key: try input.source.key(
+                    decrypting: input.blob, conditionValues: conditionValues(onSameKey: isSame), call),
+                isDestination: isSame)
         }
 
         static func answer(_ input: Input, on found: Source.Found, _ call: Call) throws(APIError) -> PlainOutput {
             let (source, plaintext) = try input.source.decrypt(input.blob, under: found.key, call)
-            let destination = try input.destination.encryptingKey(conditionValues: conditionValues(onSameKey: found.isDestination), call)
+            let destination = try input.destination.encryptingKey(
+                conditionValues: conditionValues(onSameKey: found.isDestination), call)
             let key = try call.authorize(Action("kms:ReEncryptTo"), on: destination)
             let blob = try input.destination.encrypt(plaintext, under: key, call)
             // An alias was repointed in the meantime, so policies were evaluated with an outdated
@@ -116,7 +130,9 @@ extension KMS {
 struct CiphertextInput: InputStructure {
     let bytes: [UInt8]
 
-    init(reading members: inout Members) { bytes = members.required("CiphertextBlob", KMSShapes.ciphertext).withUnsafeBytes { [UInt8]($0) } }
+    init(reading members: inout Members) {
+        bytes = members.required("CiphertextBlob", KMSShapes.ciphertext).withUnsafeBytes { [UInt8]($0) }
+    }
 
     /// The key generation that produced the ciphertext; nil if the ciphertext is malformed.
     var generation: KeyGeneration? { KeyMaterial.reference(in: bytes).flatMap { KeyGeneration(reference: $0) } }
@@ -129,20 +145,27 @@ struct CipherInput: Sendable {
     private let algorithm: String
 
     init(reading members: inout Members, prefix: String = "", needsKey: Bool = true) {
-        keyID = needsKey ? members.required(prefix + "KeyId", KMSShapes.keyID) : members.optional(prefix + "KeyId", KMSShapes.keyID)
+        keyID =
+            needsKey
+            ? members.required(prefix + "KeyId", KMSShapes.keyID) : members.optional(prefix + "KeyId", KMSShapes.keyID)
         context = members.optional(prefix + "EncryptionContext", EncryptionContextShape()) ?? EncryptionContext()
         algorithm = members.optional(prefix + "EncryptionAlgorithm", KMSShapes.algorithm) ?? KMSShapes.symmetric
     }
 
     func encryptingKey(conditionValues: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
         try context.check()
-        return try NamedKey(keyID ?? "", use: KeyUse(directContext: context, conditionValues: conditionValues), allowsAlias: true, call)
+        return try NamedKey(
+            keyID ?? "", use: KeyUse(directContext: context, conditionValues: conditionValues), allowsAlias: true, call)
     }
 
     /// The key that the caller names or, by default, the key recorded in the ciphertext.
-    func key(decrypting blob: CiphertextInput, conditionValues: [String: ContextValue] = [:], _ call: Call) throws(APIError) -> NamedKey {
+    func key(decrypting blob: CiphertextInput, conditionValues: [String: ContextValue] = [:], _ call: Call)
+        throws(APIError) -> NamedKey
+    {
         try context.check()
-        guard keyID != nil || algorithm == KMSShapes.symmetric else { throw APIError(.validation, "KeyId must not be null") }
+        guard keyID != nil || algorithm == KMSShapes.symmetric else {
+            throw APIError(.validation, "KeyId must not be null")
+        }
         guard let generation = blob.generation else { throw .invalidCiphertext }
         let use = KeyUse(directContext: context, conditionValues: conditionValues)
         guard let keyID else { return NamedKey(inCiphertext: generation.key, use) }
@@ -154,21 +177,28 @@ struct CipherInput: Sendable {
         PageTokens.base64(try material(key.record.newest, of: key, call).encrypt(plaintext, context: context.texts))
     }
 
-    func decrypt(_ blob: CiphertextInput, under key: LoadedKey, _ call: Call) throws(APIError) -> (generation: KeyGeneration, plaintext: SecretBytes)
-    {
+    func decrypt(_ blob: CiphertextInput, under key: LoadedKey, _ call: Call) throws(APIError) -> (
+        generation: KeyGeneration, plaintext: SecretBytes
+    ) {
         guard let generation = blob.generation else { throw .invalidCiphertext }
         guard key.id == generation.key else {
-            throw APIError(.kms(.incorrectKey), "The key ID in the request does not identify a CMK that can perform this operation.")
+            throw APIError(
+                .kms(.incorrectKey),
+                "The key ID in the request does not identify a CMK that can perform this operation.")
         }
         let material = try material(generation, of: key, call)
-        guard let plaintext = try? material.decrypt(blob.bytes, context: context.texts) else { throw .invalidCiphertext }
+        guard let plaintext = try? material.decrypt(blob.bytes, context: context.texts) else {
+            throw .invalidCiphertext
+        }
         return (generation, plaintext)
     }
 
-    private func material(_ generation: KeyGeneration, of key: LoadedKey, _ call: Call) throws(APIError) -> KeyMaterial {
+    private func material(_ generation: KeyGeneration, of key: LoadedKey, _ call: Call) throws(APIError) -> KeyMaterial
+    {
         let material = try key.material(generation)
         guard algorithm == KMSShapes.symmetric else {
-            throw APIError(.kms(.invalidKeyUsage), "Algorithm \(algorithm) is incompatible with key spec \(KMSShapes.symmetric).")
+            throw APIError(
+                .kms(.invalidKeyUsage), "Algorithm \(algorithm) is incompatible with key spec \(KMSShapes.symmetric).")
         }
         call.state.audit?.add { $0.add(.key, material.reference) }
         return material

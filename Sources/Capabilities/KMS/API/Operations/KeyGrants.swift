@@ -25,10 +25,12 @@ extension KMS {
 
             init(reading members: inout Members) {
                 keyID = members.required("KeyId", KMSShapes.keyID)
-                hasServicePrincipal = members.isPresent("GranteeServicePrincipal") || members.isPresent("RetiringServicePrincipal")
+                hasServicePrincipal =
+                    members.isPresent("GranteeServicePrincipal") || members.isPresent("RetiringServicePrincipal")
                 grantee = hasServicePrincipal ? "" : members.required("GranteePrincipal", KMSShapes.principal)
                 retiringPrincipal = members.optional("RetiringPrincipal", KMSShapes.principal)
-                operations = members.required("Operations", StringListShape(count: 1...100, element: KMSShapes.grantOperation))
+                operations = members.required(
+                    "Operations", StringListShape(count: 1...100, element: KMSShapes.grantOperation))
                 constraints = members.optional("Constraints", StructureShape(GrantConstraints.self))
                 name = members.optional("Name", KMSShapes.name)
                 isDryRun = members.flag("DryRun")
@@ -40,19 +42,25 @@ extension KMS {
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            guard !input.hasServicePrincipal, input.constraints?.hasSourceARN != true else { throw .unsupportedByKMS("grants for services") }
+            guard !input.hasServicePrincipal, input.constraints?.hasSourceARN != true else {
+                throw .unsupportedByKMS("grants for services")
+            }
             return try NamedKey(input.keyID, use: use(input, try input.scope()), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             let scope = try input.scope()
             try key.requireEnabled()
-            var grant = KeyGrant(key: key.id, issuer: call.account, createdAt: call.now, grantee: try call.grantPrincipal(input.grantee), scope: scope)
+            var grant = KeyGrant(
+                key: key.id, issuer: call.account, createdAt: call.now, grantee: try call.grantPrincipal(input.grantee),
+                scope: scope)
             if let principal = input.retiringPrincipal { grant.retiringPrincipal = try call.grantPrincipal(principal) }
             grant.name = input.name
             grant.id = id(of: grant)
             let isNew = try key.grant(grant.id) == nil
-            if isNew, try key.grantCount() >= grantsPerKeyMax { throw APIError(.limitExceeded, "A key can have \(grantsPerKeyMax) grants.") }
+            if isNew, try key.grantCount() >= grantsPerKeyMax {
+                throw APIError(.limitExceeded, "A key can have \(grantsPerKeyMax) grants.")
+            }
             guard !input.isDryRun else { throw .dryRun }
             let answer = PlainOutput { [id = grant.id] json in
                 json.member("GrantId", id)
@@ -74,7 +82,10 @@ extension KMS {
         /// Derives the grant ID. Identical grants with the same name get the same ID, so that a retried call creates no
         /// duplicate.
         private static func id(of grant: KeyGrant) -> String {
-            var texts = [grant.key.uuid, grant.issuer.description, grant.grantee, grant.retiringPrincipal ?? "", grant.name ?? "\(RequestID.random())"]
+            var texts = [
+                grant.key.uuid, grant.issuer.description, grant.grantee, grant.retiringPrincipal ?? "",
+                grant.name ?? "\(RequestID.random())",
+            ]
             texts += grant.scope.operations
             if let constraint = grant.scope.constraint { texts += [constraint.memberName] + constraint.context.texts }
             let joined = texts.map { "\($0.utf8.count):\($0)" }.joined()
@@ -95,7 +106,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             let grant = try key.requireGrant(input.grantID)
@@ -122,19 +135,26 @@ extension KMS {
         static func subject(of input: Input, _ call: Call) throws(APIError) -> GrantToRetire {
             let (keyID, grantID) = try keyAndGrantIDs(of: input)
             // An ARN may name another account's key, whose existence must not be revealed.
-            return GrantToRetire(key: try call.keyName(keyID), id: grantID, hidesAbsence: input.keyID?.hasPrefix("arn:") == true)
+            return GrantToRetire(
+                key: try call.keyName(keyID), id: grantID, hidesAbsence: input.keyID?.hasPrefix("arn:") == true)
         }
 
-        static func perform(_ input: Input, on found: GrantToRetire.Found, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+        static func perform(_ input: Input, on found: GrantToRetire.Found, _ call: Call) throws(APIError) -> Reply<
+            PlainOutput
+        > {
             guard !input.isDryRun else { throw .dryRun }
             return try call.propose([.removeGrant(found.key.id, id: found.grant.id)], of: found.key)
         }
 
         private static func keyAndGrantIDs(of input: Input) throws(APIError) -> (keyID: String, grantID: String) {
             if let keyID = input.keyID, let grantID = input.grantID { return (keyID, grantID) }
-            guard let token = input.token else { throw APIError(.validation, "Either a GrantToken, or a KeyId and a GrantId must be specified.") }
+            guard let token = input.token else {
+                throw APIError(.validation, "Either a GrantToken, or a KeyId and a GrantId must be specified.")
+            }
             let text = Base64.decode(token.utf8.span.bytes)?.withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
-            guard let words = text?.split(separator: " "), words.count == 3 else { throw APIError(.kms(.invalidGrantToken), nil) }
+            guard let words = text?.split(separator: " "), words.count == 3 else {
+                throw APIError(.kms(.invalidGrantToken), nil)
+            }
             return (String(words[0]), String(words[1]))
         }
     }
@@ -159,7 +179,8 @@ struct GrantConstraints: InputStructure {
         guard let context = subset ?? exact else { return nil }
         try context.check()
         guard context.pairs.count <= 8, context.pairs.allSatisfy({ $0.value.unicodeScalars.count <= 384 }) else {
-            throw APIError(.validation, "A grant constraint can have 8 encryption context pairs, with values of 384 characters.")
+            throw APIError(
+                .validation, "A grant constraint can have 8 encryption context pairs, with values of 384 characters.")
         }
         return KeyGrant.Constraint(context, isExact: exact != nil)
     }

@@ -17,19 +17,22 @@ enum KeyPolicy {
     /// - Parameter document: Nil selects the default policy, which delegates to the account's IAM policies.
     static func storedForm(_ document: String?, _ call: Call) throws(APIError) -> String {
         guard let document else { return defaultPolicy(root: call.rootARN(of: call.account)) }
-        let count = document.utf8.count > byteCountMax ? document.utf8.count : PolicyText.countedCharacters(of: document)
+        let count =
+            document.utf8.count > byteCountMax ? document.utf8.count : PolicyText.countedCharacters(of: document)
         guard count <= characterCountMax else {
             throw APIError(
                 .limitExceeded,
                 "Keys support only policies up to \(characterCountMax) characters long in this region. The supplied policy was \(count) characters long."
             )
         }
-        let unknownPrincipal = APIError(.malformedPolicyDocument, "Policy contains a statement with one or more invalid principals.")
+        let unknownPrincipal = APIError(
+            .malformedPolicyDocument, "Policy contains a statement with one or more invalid principals.")
         do throws(PolicyError) { _ = try Policy(document, for: .key) } catch {
             if case .unsupportedPrincipal = error.rule { throw unknownPrincipal }
             throw APIError(.malformedPolicyDocument, error.message.isEmpty ? nil : error.message)
         }
-        return try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in try call.storedForm(principal: name, orThrow: unknownPrincipal)
+        return try PolicyText.replacingPrincipals(in: document) { name throws(APIError) in
+            try call.storedForm(principal: name, orThrow: unknownPrincipal)
         }
     }
 
@@ -37,8 +40,13 @@ enum KeyPolicy {
     ///
     /// - Parameter key: The key with the proposed policy.
     static func checkLockout(of key: LoadedKey, _ call: Call) throws(APIError) {
-        guard try call.keyCheck(key, KeyUse(conditionValues: [bypassConditionKey: .flag(false)])).decide(.putKeyPolicy).isAllowed else {
-            throw APIError(.malformedPolicyDocument, "The new key policy will not allow you to update the key policy in the future.")
+        guard
+            try call.keyCheck(key, KeyUse(conditionValues: [bypassConditionKey: .flag(false)])).decide(.putKeyPolicy)
+                .isAllowed
+        else {
+            throw APIError(
+                .malformedPolicyDocument,
+                "The new key policy will not allow you to update the key policy in the future.")
         }
     }
 
@@ -93,7 +101,9 @@ extension KMS {
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
             guard input.target.name == KeyPolicy.name else { throw APIError(.validation, "Invalid policy name") }
-            return try NamedKey(input.target.keyID, use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)]), call)
+            return try NamedKey(
+                input.target.keyID,
+                use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)]), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
@@ -116,12 +126,16 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             guard input.name == KeyPolicy.name else { throw APIError(.kms(.notFound), "No such policy exists") }
             let directory = call.services.identities
-            let shown = try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in try directory.arn(ofPrincipal: id) }
+            let shown = try PolicyText.replacingPrincipals(in: key.record.policy) { id throws(APIError) in
+                try directory.arn(ofPrincipal: id)
+            }
             return PlainOutput { json in
                 json.member("Policy", shown)
                 json.member("PolicyName", KeyPolicy.name)
@@ -132,7 +146,9 @@ extension KMS {
     enum ListKeyPolicies: KMSQuery {
         typealias Input = KeyListInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func answer(_ input: Input, on _: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             PlainOutput { json in

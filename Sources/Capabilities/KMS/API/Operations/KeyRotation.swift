@@ -19,7 +19,8 @@ extension KMS {
         }
 
         static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
-            try NamedKey(input.keyID, use: KeyUse(conditionValues: ["kms:rotationperiodindays": .text("\(input.days)")]), call)
+            try NamedKey(
+                input.keyID, use: KeyUse(conditionValues: ["kms:rotationperiodindays": .text("\(input.days)")]), call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
@@ -33,7 +34,9 @@ extension KMS {
     enum DisableKeyRotation: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try key.requireEnabled()
@@ -45,7 +48,9 @@ extension KMS {
         typealias Input = KeyInput
         static let countMax = 25
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try key.requireEnabled()
@@ -63,10 +68,13 @@ extension KMS {
     enum GetKeyRotationStatus: KMSQuery {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
-            let schedule: KeyRecord.Schedule? = if case .pendingDeletion = key.record.state { nil } else { key.record.schedule }
+            let schedule: KeyRecord.Schedule? =
+                if case .pendingDeletion = key.record.state { nil } else { key.record.schedule }
             return PlainOutput { json in
                 json.member("KeyId", key.arn)
                 json.member("KeyRotationEnabled", schedule != nil)
@@ -84,11 +92,15 @@ extension KMS {
 
             init(reading members: inout Members) {
                 list = KeyListInput(reading: &members)
-                includesFirst = members.optional("IncludeKeyMaterial", KMSShapes.oneOf("ALL_KEY_MATERIAL ROTATIONS_ONLY")) == "ALL_KEY_MATERIAL"
+                includesFirst =
+                    members.optional("IncludeKeyMaterial", KMSShapes.oneOf("ALL_KEY_MATERIAL ROTATIONS_ONLY"))
+                    == "ALL_KEY_MATERIAL"
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.list.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.list.keyID, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let listed = key.record.generations.filter { input.includesFirst || $0.number > 1 }

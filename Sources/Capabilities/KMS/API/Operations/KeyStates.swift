@@ -9,7 +9,9 @@ extension KMS {
     enum EnableKey: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try KMS.set(.enabled, of: key, call)
@@ -19,14 +21,18 @@ extension KMS {
     enum DisableKey: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try KMS.set(.disabled, of: key, call)
         }
     }
 
-    private static func set(_ state: KeyRecord.State, of key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
+    private static func set(_ state: KeyRecord.State, of key: LoadedKey, _ call: Call) throws(APIError) -> Reply<
+        PlainOutput
+    > {
         try key.requireNotPendingDeletion()
         return try call.edit(key) { $0.state = state }
     }
@@ -46,7 +52,10 @@ extension KMS {
             guard (7...30).contains(input.days) || input.days == 0 && call.services.takesShortSchedules else {
                 throw APIError(.validation, "PendingWindowInDays must be between 7 and 30")
             }
-            return try NamedKey(input.keyID, use: KeyUse(conditionValues: ["kms:schedulekeydeletionpendingwindowindays": .text("\(input.days)")]), call)
+            return try NamedKey(
+                input.keyID,
+                use: KeyUse(conditionValues: ["kms:schedulekeydeletionpendingwindowindays": .text("\(input.days)")]),
+                call)
         }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
@@ -65,10 +74,14 @@ extension KMS {
     enum CancelKeyDeletion: KMSOperation {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            guard case .pendingDeletion = key.record.state else { throw APIError(.kms(.invalidState), "\(key.arn) is not pending deletion.") }
+            guard case .pendingDeletion = key.record.state else {
+                throw APIError(.kms(.invalidState), "\(key.arn) is not pending deletion.")
+            }
             return try call.edit(key, answer: key.keyIDOutput) { $0.state = .disabled }
         }
     }

@@ -10,7 +10,8 @@ struct KeyTagInput: InputStructure {
     let tag: TagInput
 
     init(reading members: inout Members) {
-        tag = TagInput(key: members.required("TagKey", Shapes.tagKey), value: members.required("TagValue", Shapes.tagValue))
+        tag = TagInput(
+            key: members.required("TagKey", Shapes.tagKey), value: members.required("TagValue", Shapes.tagValue))
     }
 
     /// Merges `inputs` into `old`. Existing tags keep their positions.
@@ -19,7 +20,9 @@ struct KeyTagInput: InputStructure {
         guard Set(new.map(\.key)).count == new.count else { throw APIError(.kms(.tag), "Duplicate tag keys") }
         var tags = old
         for tag in new {
-            guard !tag.key.rawValue.lowercased().hasPrefix("aws:") else { throw APIError(.kms(.tag), "Tags beginning with aws: are reserved") }
+            guard !tag.key.rawValue.lowercased().hasPrefix("aws:") else {
+                throw APIError(.kms(.tag), "Tags beginning with aws: are reserved")
+            }
             if let index = tags.firstIndex(where: { $0.key == tag.key }) { tags[index] = tag } else { tags.append(tag) }
             guard tags.count <= countMax else { throw APIError(.kms(.tag), "Too many tags") }
         }
@@ -75,11 +78,15 @@ extension KMS {
     enum ListResourceTags: KMSQuery {
         typealias Input = KeyListInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
             let tags = key.record.tags
-            return try input.paging.page("Tags", Array(tags.indices), of: key.arn, defaultLimit: 50, call, sortKey: KMSPaging.sortKey) { json, index in
+            return try input.paging.page(
+                "Tags", Array(tags.indices), of: key.arn, defaultLimit: 50, call, sortKey: KMSPaging.sortKey
+            ) { json, index in
                 json.member("TagKey", tags[index].key.rawValue)
                 json.member("TagValue", tags[index].value)
             }

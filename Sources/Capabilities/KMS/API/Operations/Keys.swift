@@ -24,45 +24,66 @@ extension KMS {
                 skipsLockoutCheck = members.flag("BypassPolicyLockoutSafetyCheck")
                 description = members.optional("Description", KMSShapes.description)
                 tags = members.optional("Tags", KeyTagInput.list)?.map(\.tag)
-                let specs = [members.optional("KeySpec", KMSShapes.keySpec), members.optional("CustomerMasterKeySpec", KMSShapes.keySpec)]
+                let specs = [
+                    members.optional("KeySpec", KMSShapes.keySpec),
+                    members.optional("CustomerMasterKeySpec", KMSShapes.keySpec),
+                ]
                 spec = specs.compactMap { $0 }.first { $0 != KMSShapes.symmetric } ?? KMSShapes.symmetric
                 usage = members.optional("KeyUsage", KMSShapes.keyUsage)
-                let origin = members.optional("Origin", KMSShapes.oneOf("AWS_KMS EXTERNAL AWS_CLOUDHSM EXTERNAL_KEY_STORE")) ?? "AWS_KMS"
+                let origin =
+                    members.optional("Origin", KMSShapes.oneOf("AWS_KMS EXTERNAL AWS_CLOUDHSM EXTERNAL_KEY_STORE"))
+                    ?? "AWS_KMS"
                 needsUnsupportedFeature =
-                    members.flag("MultiRegion") || origin != "AWS_KMS" || members.isPresent("CustomKeyStoreId") || members.isPresent("XksKeyId")
+                    members.flag("MultiRegion") || origin != "AWS_KMS" || members.isPresent("CustomKeyStoreId")
+                    || members.isPresent("XksKeyId")
             }
         }
 
         static func subject(of input: Input, _ call: Call) -> AnyResource {
-            AnyResource(use: KeyUse(conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)], tags: input.tags))
+            AnyResource(
+                use: KeyUse(
+                    conditionValues: [KeyPolicy.bypassConditionKey: .flag(input.skipsLockoutCheck)], tags: input.tags))
         }
 
         static func perform(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
-            if input.tags?.isEmpty == false { try call.authorize(Action("kms:TagResource"), on: subject(of: input, call)) }
+            if input.tags?.isEmpty == false {
+                try call.authorize(Action("kms:TagResource"), on: subject(of: input, call))
+            }
             try checkKeyType(input)
             let basis = try call.services.authorizer.rights(of: call).basis
             let inventory = call.services.keys.inventory
             // The count includes the default keys.
             guard try inventory.keyCount(basis) <= keysPerAccountMax else {
-                throw APIError(.limitExceeded, "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")
+                throw APIError(
+                    .limitExceeded,
+                    "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")
             }
-            var record = KeyRecord(id: .random(in: call.account), createdAt: call.now, policy: try KeyPolicy.storedForm(input.policy, call))
+            var record = KeyRecord(
+                id: .random(in: call.account), createdAt: call.now, policy: try KeyPolicy.storedForm(input.policy, call)
+            )
             record.description = input.description ?? ""
             record.tags = try KeyTagInput.adding(input.tags ?? [], to: [])
             let key = try LoadedKey(record, basis: basis, in: inventory)
             if input.policy != nil, !input.skipsLockoutCheck { try KeyPolicy.checkLockout(of: key, call) }
-            return try call.propose(try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }, of: key).map { _ in
+            return try call.propose(try call.store.runQuery { try key.record.withNewMaterial($0.keyring) }, of: key).map
+            { _ in
                 call.record(key: .key(key.id))
                 return key.metadata
             }
         }
 
         private static func checkKeyType(_ input: Input) throws(APIError) {
-            guard !input.needsUnsupportedFeature else { throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores") }
+            guard !input.needsUnsupportedFeature else {
+                throw .unsupportedByKMS("multi-Region keys, imported key material or custom key stores")
+            }
             switch (input.spec == KMSShapes.symmetric, input.usage) {
             case (true, nil), (true, "ENCRYPT_DECRYPT"?): break
-            case (true, let usage?): throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(input.spec)")
-            case (false, nil): throw APIError(.validation, "You must specify a KeyUsage value for all KMS keys except for symmetric encryption keys.")
+            case (true, let usage?):
+                throw APIError(.validation, "KeyUsage \(usage) is not compatible with KeySpec \(input.spec)")
+            case (false, nil):
+                throw APIError(
+                    .validation,
+                    "You must specify a KeyUsage value for all KMS keys except for symmetric encryption keys.")
             case (false, _?): throw .unsupportedByKMS("keys of another KeySpec than \(KMSShapes.symmetric)")
             }
         }
@@ -71,9 +92,13 @@ extension KMS {
     enum DescribeKey: KMSQuery {
         typealias Input = KeyInput
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, allowsAlias: true, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, allowsAlias: true, call)
+        }
 
-        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput { key.metadata }
+        static func answer(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> PlainOutput {
+            key.metadata
+        }
     }
 
     enum ListKeys: KMSQuery {
@@ -83,7 +108,9 @@ extension KMS {
 
         static func answer(_ input: Input, on _: Void, _ call: Call) throws(APIError) -> PlainOutput {
             let window = try input.window(of: "", defaultLimit: 100, call)
-            let ids = try call.store.runQuery { try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit) }
+            let ids = try call.store.runQuery {
+                try $0.keyUUIDs(of: call.account, after: window.after, limit: window.limit)
+            }
             return try input.page("Keys", ids, of: "", defaultLimit: 100, call, sortKey: \.self) { json, id in
                 json.member("KeyId", id)
                 json.member("KeyArn", call.services.scope.kmsARN(account: call.account, "key/" + id))
@@ -102,7 +129,9 @@ extension KMS {
             }
         }
 
-        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey { try NamedKey(input.keyID, call) }
+        static func subject(of input: Input, _ call: Call) throws(APIError) -> NamedKey {
+            try NamedKey(input.keyID, call)
+        }
 
         static func perform(_ input: Input, on key: LoadedKey, _ call: Call) throws(APIError) -> Reply<PlainOutput> {
             try key.requireNotPendingDeletion()
@@ -115,7 +144,9 @@ extension LoadedKey {
     /// A response that contains only `KeyId`.
     var keyIDOutput: PlainOutput { PlainOutput { [arn] in $0.member("KeyId", arn) } }
 
-    fileprivate var metadata: PlainOutput { PlainOutput { json in json.object("KeyMetadata") { self.writeMetadata(to: &$0) } } }
+    fileprivate var metadata: PlainOutput {
+        PlainOutput { json in json.object("KeyMetadata") { self.writeMetadata(to: &$0) } }
+    }
 
     private func writeMetadata(to json: inout JSONWriter) {
         json.member("AWSAccountId", id.account.description)

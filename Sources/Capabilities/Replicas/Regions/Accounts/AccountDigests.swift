@@ -25,7 +25,9 @@ extension [RowDigest] {
     /// Computes the digests of an account's shared rows, in key order.
     init(of account: AccountID, in store: StateStore, after key: [UInt8] = [], max: Int = .max) throws {
         let rows = try store.identities(of: account, after: 0)?.changed ?? []
-        self = try rows.filter { ChangeIdentities.isShared($0.key) && key.lexicographicallyPrecedes($0.key) }.prefix(max).map {
+        self = try rows.filter { ChangeIdentities.isShared($0.key) && key.lexicographicallyPrecedes($0.key) }.prefix(
+            max
+        ).map {
             try RowDigest(key: $0.key, content: $0.content)
         }
     }

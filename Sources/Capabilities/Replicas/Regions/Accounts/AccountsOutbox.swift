@@ -80,12 +80,18 @@ struct AccountsOutbox: Sendable {
         if remainingAccounts.isEmpty, canStartRound || roundIndex == nil { try await beginRound() }
         while let (account, rootKeys) = remainingAccounts.first {
             do {
-                if let request = try remoteAccounts?[account, default: RemoteAccount(account)].next(in: store, rootKeys: rootKeys) { return request }
+                if let request = try remoteAccounts?[account, default: RemoteAccount(account)].next(
+                    in: store, rootKeys: rootKeys)
+                {
+                    return request
+                }
             } catch {
                 // Forget the account's remote state, so that the next round compares it again.
                 remoteAccounts?[account] = nil
                 pendingAccounts.removeAll { $0.account == account }
-                cluster.logger.error("cannot read an account for replication to another region", metadata: ["account": "\(account)", "error": "\(error)"])
+                cluster.logger.error(
+                    "cannot read an account for replication to another region",
+                    metadata: ["account": "\(account)", "error": "\(error)"])
             }
             remainingAccounts.removeFirst()
         }
@@ -101,7 +107,8 @@ struct AccountsOutbox: Sendable {
         roundIndex = min(index, try cluster.store.committedIndex())
         pendingAccounts = try cluster.store.pendingAccounts(for: region)
         let keys = Dictionary(grouping: try cluster.store.accessKeys(), by: \.account)
-        remainingAccounts = ArraySlice(try cluster.store.accounts().filter { !contestedAccounts.contains($0) }.map { ($0, keys[$0] ?? []) })
+        remainingAccounts = ArraySlice(
+            try cluster.store.accounts().filter { !contestedAccounts.contains($0) }.map { ($0, keys[$0] ?? []) })
     }
 
     private mutating func endRound() async throws {
@@ -112,7 +119,9 @@ struct AccountsOutbox: Sendable {
     private func confirm(_ accounts: [PendingAccount]) async throws {
         for start in stride(from: 0, to: accounts.count, by: StateLimits.deliveriesPerBatchMax) {
             let part = Array(accounts[start...].prefix(StateLimits.deliveriesPerBatchMax))
-            if let refusal = RegionRefusal(try await cluster.change(.settleAccounts(region: region, part))) { throw refusal }
+            if let refusal = RegionRefusal(try await cluster.change(.settleAccounts(region: region, part))) {
+                throw refusal
+            }
         }
     }
 
@@ -133,7 +142,9 @@ struct AccountsOutbox: Sendable {
                 guard !follows else { break }
                 contestedAccounts.insert(account)
                 remoteAccounts?[account] = nil
-                cluster.logger.warning("account is not replicated: the region has its own identities for it", metadata: ["region": "\(region)", "account": "\(account)"])
+                cluster.logger.warning(
+                    "account is not replicated: the region has its own identities for it",
+                    metadata: ["region": "\(region)", "account": "\(account)"])
             }
         }
     }

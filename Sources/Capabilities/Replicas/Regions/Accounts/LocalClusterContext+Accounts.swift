@@ -20,11 +20,14 @@ extension LocalClusterContext {
             guard try store.accountsHome()?.region == region else { throw RegionRefusal.sessionEnded }
             answer.write(try [RowDigest](of: account, in: store, after: key, max: RowDigest.pageMax))
         case .store(let account, let part):
-            let command = AccountsCommand.store(try part.wrapped(for: account, store.keyring), from: region, session: session)
+            let command = AccountsCommand.store(
+                try part.wrapped(for: account, store.keyring), from: region, session: session)
             let outcome = try await change(.accounts(command), in: account)
             if let refusal = RegionRefusal(outcome) { throw refusal }
             if outcome == .deliveries([.incomplete]) {
-                logger.error("a change of a shared account is too large, and is dropped", metadata: ["region": "\(region)", "account": "\(account)"])
+                logger.error(
+                    "a change of a shared account is too large, and is dropped",
+                    metadata: ["region": "\(region)", "account": "\(account)"])
             }
             answer.write(outcome == .deliveries([.done]))
         }
@@ -33,19 +36,25 @@ extension LocalClusterContext {
 
     private func acceptAnnouncement(_ home: AccountsHome, session: UInt64) async throws -> Bool {
         guard let known = try store.accountsHome(), known.yields(to: home) else { return false }
-        if known != home, let refusal = RegionRefusal(try await change(.accounts(.announce(home, session: session)))) { throw refusal }
+        if known != home, let refusal = RegionRefusal(try await change(.accounts(.announce(home, session: session)))) {
+            throw refusal
+        }
         if known.region != home.region {
-            logger.notice("another region is home to the accounts", metadata: ["region": "\(home.region)", "promotion": "\(home.promotion)"])
+            logger.notice(
+                "another region is home to the accounts",
+                metadata: ["region": "\(home.region)", "promotion": "\(home.promotion)"])
         }
         return try store.accountsHome()?.region == home.region
     }
 
     private func summaries() throws -> [AccountSummary] {
         let keys = Dictionary(grouping: try store.accessKeys(), by: \.account)
-        return try store.accountSyncStates().filter { $0.tie == .follows }.prefix(AccountSummary.countMax).map { account, _ in
+        return try store.accountSyncStates().filter { $0.tie == .follows }.prefix(AccountSummary.countMax).map {
+            account, _ in
             let rootKeys = (keys[account] ?? []).prefix(AccountSummary.rootKeysMax).map { ($0.id, $0.isActive) }
             return AccountSummary(
-                account: account, digest: try [RowDigest](of: account, in: store).digest, rootKeys: Dictionary(uniqueKeysWithValues: rootKeys))
+                account: account, digest: try [RowDigest](of: account, in: store).digest,
+                rootKeys: Dictionary(uniqueKeysWithValues: rootKeys))
         }
     }
 }

@@ -21,12 +21,16 @@ extension PlaintextAccountPart {
             }
             return Row(key: row.key, content: content, secrets: secrets)
         }
-        let rootKeys = try part.rootKeys.map { RootKey(id: $0.id, isActive: $0.isActive, secret: try unwrap($0.wrappedSecret, $0.id)) }
+        let rootKeys = try part.rootKeys.map {
+            RootKey(id: $0.id, isActive: $0.isActive, secret: try unwrap($0.wrappedSecret, $0.id))
+        }
         self.init(isFirst: part.isFirst, isLast: part.isLast, rows: rows, rootKeys: rootKeys)
     }
 
     func wrapped(for account: AccountID, _ keyring: Keyring) throws -> AccountPart {
-        func wrap(_ secret: SecretBytes, _ id: String) -> [UInt8] { keyring.wrapCredential(secret, accessKeyID: id, account: account.description) }
+        func wrap(_ secret: SecretBytes, _ id: String) -> [UInt8] {
+            keyring.wrapCredential(secret, accessKeyID: id, account: account.description)
+        }
         let rows = try rows.map { row in
             var secrets = row.secrets[...]
             let content = try row.content.map { content in
@@ -37,7 +41,9 @@ extension PlaintextAccountPart {
             }
             return ChangeIdentities.Row(key: row.key, content: content)
         }
-        let rootKeys = rootKeys.map { PutAccessKey(id: $0.id, wrappedSecret: wrap($0.secret, $0.id), isActive: $0.isActive) }
+        let rootKeys = rootKeys.map {
+            PutAccessKey(id: $0.id, wrappedSecret: wrap($0.secret, $0.id), isActive: $0.isActive)
+        }
         return AccountPart(isFirst: isFirst, isLast: isLast, rows: rows, rootKeys: rootKeys)
     }
 }

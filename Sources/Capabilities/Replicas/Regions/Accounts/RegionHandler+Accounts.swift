@@ -28,15 +28,20 @@ extension RegionHandler {
 
     package func followAccounts(of region: String) async throws {
         try checkName(region)
-        try check(try await localCluster.change(.accounts(.follow(region))), "the accounts do not follow region '\(region)'")
+        try check(
+            try await localCluster.change(.accounts(.follow(region))), "the accounts do not follow region '\(region)'")
         localCluster.logger.notice("an operator set the accounts to follow a region", metadata: ["region": "\(region)"])
     }
 
     /// Discards the account's local users, roles and policies in favour of the home region's.
     package func replaceAccount(_ number: String) async throws {
-        guard let account = AccountID(number) else { throw RegionAdminFailure(description: "invalid account number: expected 12 digits") }
-        try check(try await localCluster.change(.accounts(.replace), in: account), "the account \(account) stays as it is")
-        localCluster.logger.notice("an operator replaced an account with the home region's copy", metadata: ["account": "\(account)"])
+        guard let account = AccountID(number) else {
+            throw RegionAdminFailure(description: "invalid account number: expected 12 digits")
+        }
+        try check(
+            try await localCluster.change(.accounts(.replace), in: account), "the account \(account) stays as it is")
+        localCluster.logger.notice(
+            "an operator replaced an account with the home region's copy", metadata: ["account": "\(account)"])
     }
 
     package func leaveAccounts() async throws {

@@ -11,26 +11,36 @@ extension RegionHandler {
     /// - Throws: If an account uses an AWS-managed policy that the region's release may not have.
     func checkPolicies(areKnownTo region: String) async throws {
         try await localCluster.handle.catchUp()
-        guard let record = try localCluster.store.region(region), try !isUpgraded(region), let (account, policy) = try recentPolicyInUse() else { return }
+        guard let record = try localCluster.store.region(region), try !isUpgraded(region),
+            let (account, policy) = try recentPolicyInUse()
+        else { return }
         guard try await !reportsUpgrade(record.region) else { return }
         throw RegionAdminFailure(
-            description: "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
+            description:
+                "the accounts are not shared: account \(account) uses the policy \(policy), which release 0.8.0 lacks, and region "
                 + "'\(region)' has not reported that its upgrade to release 0.9.0 is complete; finish the upgrade there and see that the "
                 + "regions reach each other, or stop using the policy")
     }
 
-    private func isUpgraded(_ region: String) throws -> Bool { (try localCluster.store.level(ofRegion: region) ?? .v0_1) >= .v0_9 }
+    private func isUpgraded(_ region: String) throws -> Bool {
+        (try localCluster.store.level(ofRegion: region) ?? .v0_1) >= .v0_9
+    }
 
     /// Gets the region's current feature level from a greeting. The stored level is missing right after pairing, and
     /// stale right after an upgrade.
     private func reportsUpgrade(_ region: Region) async throws -> Bool {
         guard region.endpoints.isEmpty else {
-            guard let level = try? await RegionDialer(home: localCluster, region: region, group: group).connect().greeting.level else { return false }
+            guard
+                let level = try? await RegionDialer(home: localCluster, region: region, group: group).connect().greeting
+                    .level
+            else { return false }
             try await localCluster.updateLevel(level, ofRegion: region.name)
             return level >= .v0_9
         }
         let deadline = ContinuousClock.now + Self.greetingTimeout
-        while ContinuousClock.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil { try await Task.sleep(for: .milliseconds(100)) }
+        while ContinuousClock.now < deadline, try localCluster.store.level(ofRegion: region.name) == nil {
+            try await Task.sleep(for: .milliseconds(100))
+        }
         return try isUpgraded(region.name)
     }
 
@@ -39,7 +49,9 @@ extension RegionHandler {
         for account in try store.accounts() {
             let empty = AccountIdentities(account: account.description, partition: store.scope.partition)
             var identities = empty
-            for row in try store.identities(of: account, after: 0)?.changed ?? [] { try identities.load(key: row.key, content: row.content) }
+            for row in try store.identities(of: account, after: 0)?.changed ?? [] {
+                try identities.load(key: row.key, content: row.content)
+            }
             if let policy = identities.recentAWSPolicy(addedSince: empty) { return (account, policy) }
         }
         return nil

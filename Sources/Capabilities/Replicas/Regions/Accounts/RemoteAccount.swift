@@ -93,11 +93,15 @@ struct RemoteAccount: Sendable {
         }
         guard let own = try store.identities(of: account, after: revision), own.revision != revision else { return [] }
         revision = own.revision
-        var changed = rowDigests.keys.filter { !own.keys.contains($0) }.map { ChangeIdentities.Row(key: $0, content: nil) }
+        var changed = rowDigests.keys.filter { !own.keys.contains($0) }.map {
+            ChangeIdentities.Row(key: $0, content: nil)
+        }
         for row in changed { rowDigests[row.key] = nil }
         for (key, content) in own.changed where ChangeIdentities.isShared(key) {
             let digest = try RowDigest(key: key, content: content).digest
-            if rowDigests.updateValue(digest, forKey: key) != digest { changed.append(ChangeIdentities.Row(key: key, content: content)) }
+            if rowDigests.updateValue(digest, forKey: key) != digest {
+                changed.append(ChangeIdentities.Row(key: key, content: content))
+            }
         }
         return changed
     }

@@ -27,7 +27,9 @@ final class RegionClientHandler: ChannelInboundHandler {
     /// Sends a request and completes with the response. The caller must wipe the response body.
     ///
     /// - Precondition: No other request is in flight.
-    func send(_ request: RegionFrame, within timeout: TimeAmount, on eventLoop: any EventLoop) -> EventLoopFuture<RegionFrame> {
+    func send(_ request: RegionFrame, within timeout: TimeAmount, on eventLoop: any EventLoop) -> EventLoopFuture<
+        RegionFrame
+    > {
         precondition(pendingRequest == nil, "one request at a time")
         guard let context, failure == nil else {
             request.body.wipe()
@@ -65,7 +67,10 @@ final class RegionClientHandler: ChannelInboundHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .handshakeCompleted? = event as? TLSUserEvent {
             // The `TLSHandler` precedes this handler and has already verified the certificate.
-            guard let certificate = try? context.pipeline.syncOperations.handler(type: TLSHandler.self).session.peerCertificate else {
+            guard
+                let certificate = try? context.pipeline.syncOperations.handler(type: TLSHandler.self).session
+                    .peerCertificate
+            else {
                 return fail(.notANode)
             }
             handshakePromise?.succeed(certificate)
@@ -89,7 +94,9 @@ final class RegionClientHandler: ChannelInboundHandler {
         }
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { fail(RegionLinkFailure(error, isHandshakeComplete: handshakePromise == nil)) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        fail(RegionLinkFailure(error, isHandshakeComplete: handshakePromise == nil))
+    }
 
     func channelInactive(context: ChannelHandlerContext) {
         fail(.closed)

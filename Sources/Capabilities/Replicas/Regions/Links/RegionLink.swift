@@ -28,17 +28,21 @@ final class RegionLink: Sendable {
     ///
     /// - Parameter makeSession: Creates the TLS session, which determines the peers that are accepted.
     static func open(
-        to address: NodeAddress, frameBytesMax: Int, on group: any EventLoopGroup, makeSession: @escaping @Sendable () throws(TLSError) -> TLSSession
+        to address: NodeAddress, frameBytesMax: Int, on group: any EventLoopGroup,
+        makeSession: @escaping @Sendable () throws(TLSError) -> TLSSession
     ) async throws(RegionLinkFailure) -> RegionLink {
         let eventLoop = group.next()
         let handshakePromise = eventLoop.makePromise(of: Certificate.self)
-        let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(connectTimeout).channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(.socketOption(.so_keepalive), value: 1)
+        let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(connectTimeout).channelOption(
+            .tcpOption(.tcp_nodelay), value: 1
+        )
+        .channelOption(.socketOption(.so_keepalive), value: 1)
         let connection: (any Channel, NIOLoopBound<RegionClientHandler>)
         do {
             // A host name may resolve to several addresses, so handlers are added only to the channel that connects, in
             // the same event loop tick.
-            connection = try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing { channel in
+            connection = try await bootstrap.connect(host: address.host, port: Int(address.port)).flatMapThrowing {
+                channel in
                 let handler = RegionClientHandler(frameBytesMax: frameBytesMax, handshakePromise: handshakePromise)
                 // Add this handler first so that it sees every event of the handshake, which starts when the
                 // `TLSHandler` is added.

@@ -45,7 +45,8 @@ package enum RegionLinkFailure: Error, Hashable, Sendable, CustomStringConvertib
         case (_, (42...48)?), (_, 116?): self = .notPaired
         case (_, 120?): self = .notANode
         // OpenSSL verification results: 9 is not yet valid, 10 is expired.
-        case (.peerCertificateRejected(verifyResult: 9), _), (.peerCertificateRejected(verifyResult: 10), _): self = .clockSkew
+        case (.peerCertificateRejected(verifyResult: 9), _), (.peerCertificateRejected(verifyResult: 10), _):
+            self = .clockSkew
         case (.peerCertificateRejected, _): self = .wrongCluster
         case (.handshakeTimedOut, _): self = .timedOut
         default: self = isHandshakeComplete ? .closed : .notANode

@@ -43,10 +43,14 @@ package final class RegionListener: Sendable {
             RegionProtocol.pairing: { [self] channel in
                 serve(channel) { home, session in
                     // A completed handshake implies that this node presented a certificate.
-                    guard let listenerKey = session.ownCertificate?.publicKeySHA256 else { throw RegionLinkFailure.closed }
+                    guard let listenerKey = session.ownCertificate?.publicKeySHA256 else {
+                        throw RegionLinkFailure.closed
+                    }
                     let service = PairingService(localCluster: home, throttle: throttle)
                     let source = channel.remoteAddress?.ipAddress ?? "unknown"
-                    return RegionServerHandler(frameBytesMax: PairingService.frameBytesMax, idleTimeout: Self.pairingTimeout) {
+                    return RegionServerHandler(
+                        frameBytesMax: PairingService.frameBytesMax, idleTimeout: Self.pairingTimeout
+                    ) {
                         await service.answer($0, listenerKey: listenerKey, source: source)
                     }
                 }
@@ -55,13 +59,18 @@ package final class RegionListener: Sendable {
                 serve(channel) { home, session in
                     guard let certificate = session.peerCertificate else { throw RegionLinkFailure.closed }
                     let connection = InboundRegionConnection(certificate, of: home)
-                    return RegionServerHandler(frameBytesMax: InboundRegionConnection.frameBytesMax, idleTimeout: InboundRegionConnection.idleTimeout) { await connection.answer($0) }
+                    return RegionServerHandler(
+                        frameBytesMax: InboundRegionConnection.frameBytesMax,
+                        idleTimeout: InboundRegionConnection.idleTimeout
+                    ) { await connection.answer($0) }
                 }
             },
         ]
     }
 
-    private func serve(_ channel: any Channel, _ make: (LocalClusterContext, TLSSession) throws -> RegionServerHandler) -> EventLoopFuture<Void> {
+    private func serve(_ channel: any Channel, _ make: (LocalClusterContext, TLSSession) throws -> RegionServerHandler)
+        -> EventLoopFuture<Void>
+    {
         channel.eventLoop.makeCompletedFuture {
             guard let home = localCluster.withLock({ $0 }) else { throw RegionLinkFailure.closed }
             let pipeline = channel.pipeline.syncOperations

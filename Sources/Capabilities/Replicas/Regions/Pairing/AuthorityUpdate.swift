@@ -18,7 +18,9 @@ extension Region {
     var authorities: [Certificate] { Self.authorities(in: authorityPEM) }
 
     private static func authorities(in pem: String) -> [Certificate] {
-        guard let all = try? Certificate.bundle(pem: pem), all.count <= 2, all.allSatisfy(\.isAuthority) else { return [] }
+        guard let all = try? Certificate.bundle(pem: pem), all.count <= 2, all.allSatisfy(\.isAuthority) else {
+            return []
+        }
         return all
     }
 
@@ -35,7 +37,9 @@ extension Region {
 
 extension LocalClusterContext {
     func authorityUpdate(for region: RegionRecord) throws -> AuthorityUpdate {
-        AuthorityUpdate(ownPEM: region.isPaused ? nil : try store.clusterRecord()?.trustedPEM, trusted: Digest(ofBundle: region.region.authorityPEM))
+        AuthorityUpdate(
+            ownPEM: region.isPaused ? nil : try store.clusterRecord()?.trustedPEM,
+            trusted: Digest(ofBundle: region.region.authorityPEM))
     }
 
     /// Applies a CA update from the region's node with `certificate`, and records whether the region trusts this
@@ -43,7 +47,8 @@ extension LocalClusterContext {
     func updateAuthorities(_ update: AuthorityUpdate?, of region: Region, from certificate: Certificate) async throws {
         guard let update, try store.level() >= .v0_9 else { return }
         if let pem = update.ownPEM, region.accepts(pem, from: certificate) {
-            let command = AuthorityCommand.trustPairedCluster(region.name, authoritiesPEM: pem, replacing: Digest(ofBundle: region.authorityPEM))
+            let command = AuthorityCommand.trustPairedCluster(
+                region.name, authoritiesPEM: pem, replacing: Digest(ofBundle: region.authorityPEM))
             if try await change(authority: command) == .done {
                 logger.notice("a region is rotating its certificate authority", metadata: ["region": "\(region.name)"])
             }

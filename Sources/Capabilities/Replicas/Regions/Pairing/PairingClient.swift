@@ -42,7 +42,9 @@ struct PairingClient: Sendable {
             case .failure(let refusal):
                 reason = "'\(endpoint)' refused the request: \(refusal)"
                 // A removed or partitioned node may have stale state, so these two refusals are not final.
-                guard refusal == .unavailable || refusal == .tokenUnknown else { throw RegionAdminFailure(description: reason) }
+                guard refusal == .unavailable || refusal == .tokenUnknown else {
+                    throw RegionAdminFailure(description: reason)
+                }
             }
         }
         throw RegionAdminFailure(description: reason)
@@ -52,8 +54,10 @@ struct PairingClient: Sendable {
         let link = try await RegionLink.open(to: endpoint, frameBytesMax: PairingService.frameBytesMax, on: group) {
             [authority] () throws(TLSError) in
             // Accept any node certificate from that CA, but not a certificate of the API listener.
-            try TLSContext.joinClient(authorities: [authority], applicationProtocol: RegionProtocol.pairing) { PeerIdentity(certificate: $0) != nil }
-                .makeJoinSession()
+            try TLSContext.joinClient(authorities: [authority], applicationProtocol: RegionProtocol.pairing) {
+                PeerIdentity(certificate: $0) != nil
+            }
+            .makeJoinSession()
         }
         let proofs = PairingProof(token: token)
         let request = PairingRequest(to: region, from: caller).encode()
@@ -65,8 +69,12 @@ struct PairingClient: Sendable {
             guard answer.kind == .paired else { throw .unknownValue }
             let proven = try PairingMessage(decoding: answer.body, isRequest: false)
             guard proven.proof == proofs.proof(of: proven.content, forRequestProof: proof) else { throw .unknownValue }
-            let remote = try ByteReader.decode(proven.content.span.bytes) { reader throws(DecodingFailure) in try reader.regionInfo() }
-            guard remote.isValid, remote.name == region, remote.authorities.map(\.sha256).contains(authority) else { throw .unknownValue }
+            let remote = try ByteReader.decode(proven.content.span.bytes) { reader throws(DecodingFailure) in
+                try reader.regionInfo()
+            }
+            guard remote.isValid, remote.name == region, remote.authorities.map(\.sha256).contains(authority) else {
+                throw .unknownValue
+            }
             return .success(remote)
         } catch { throw .malformed }
     }

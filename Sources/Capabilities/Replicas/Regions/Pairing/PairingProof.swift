@@ -18,9 +18,13 @@ struct PairingProof {
     var tokenID: Digest { authenticate(Self.tokenIDLabel, []) }
 
     /// - Parameter listenerKey: SHA-256 of the public key in the listener's certificate.
-    func proof(of request: [UInt8], to listenerKey: Digest) -> Digest { authenticate(Self.requestLabel + listenerKey.bytes, request) }
+    func proof(of request: [UInt8], to listenerKey: Digest) -> Digest {
+        authenticate(Self.requestLabel + listenerKey.bytes, request)
+    }
 
-    func proof(of answer: [UInt8], forRequestProof requestProof: Digest) -> Digest { authenticate(Self.responseLabel + requestProof.bytes, answer) }
+    func proof(of answer: [UInt8], forRequestProof requestProof: Digest) -> Digest {
+        authenticate(Self.responseLabel + requestProof.bytes, answer)
+    }
 
     private func authenticate(_ label: [UInt8], _ content: [UInt8]) -> Digest {
         let key = token.bytes

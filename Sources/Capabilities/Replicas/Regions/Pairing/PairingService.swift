@@ -24,7 +24,8 @@ struct PairingService: Sendable {
             guard throttle.admits(source, now: .now()) else { throw .tooManyAttempts }
             return try await pair(frame.body, listenerKey)
         } catch {
-            localCluster.logger.warning("a region was not paired", metadata: ["source": "\(source)", "reason": "\(error)"])
+            localCluster.logger.warning(
+                "a region was not paired", metadata: ["source": "\(source)", "reason": "\(error)"])
             if error == .tokenUnknown { throttle.noteFailure(source, now: .now()) }
             return error.frame
         }
@@ -45,9 +46,12 @@ struct PairingService: Sendable {
         guard request.region == local.name else { throw .wrongRegion }
         guard caller.name != local.name, caller.clusterID != local.clusterID else { throw .sameRegion }
         let outcome: Outcome
-        do { outcome = try await localCluster.change(.pair(caller, token: proof.token)) } catch { throw RegionRefusal(error) }
+        do { outcome = try await localCluster.change(.pair(caller, token: proof.token)) } catch {
+            throw RegionRefusal(error)
+        }
         if let refusal = RegionRefusal(outcome) { throw refusal }
-        localCluster.logger.notice("paired with a region", metadata: ["region": "\(caller.name)", "cluster": "\(caller.clusterID)"])
+        localCluster.logger.notice(
+            "paired with a region", metadata: ["region": "\(caller.name)", "cluster": "\(caller.clusterID)"])
         var content: [UInt8] = []
         content.write(regionInfo: local)
         let answer = PairingMessage(proof: proof.proof(of: content, forRequestProof: message.proof), content: content)
@@ -57,7 +61,11 @@ struct PairingService: Sendable {
     private func token(named name: Digest?) async throws(RegionRefusal) -> Digest {
         do {
             for isFirstAttempt in [true, false] {
-                if let token = try localCluster.store.regionTokenKeys().first(where: { PairingProof(token: $0).tokenID == name }) { return token }
+                if let token = try localCluster.store.regionTokenKeys().first(where: {
+                    PairingProof(token: $0).tokenID == name
+                }) {
+                    return token
+                }
                 // The token may have just been created through another node.
                 if isFirstAttempt { try await localCluster.handle.catchUp() }
             }

@@ -42,7 +42,9 @@ final class InboundRegionConnection: Sendable {
         } catch is DecodingFailure {
             return RegionRefusal.malformed.frame
         } catch {
-            localCluster.logger.debug("cannot serve a request from a region", metadata: ["region": "\(caller.region.name)", "reason": "\(error)"])
+            localCluster.logger.debug(
+                "cannot serve a request from a region",
+                metadata: ["region": "\(caller.region.name)", "reason": "\(error)"])
             return RegionRefusal.unavailable.frame
         }
     }
@@ -51,7 +53,9 @@ final class InboundRegionConnection: Sendable {
     /// certificate.
     private func authenticatedRegion() -> RegionRecord? {
         do {
-            guard let record = try localCluster.store.regions().first(where: { $0.admits(certificate) }) else { return nil }
+            guard let record = try localCluster.store.regions().first(where: { $0.admits(certificate) }) else {
+                return nil
+            }
             try certificate.verify(
                 against: record.region.authorities, for: .clientAuthentication,
                 now: localCluster.clock().millisecondsSince1970 / 1_000)
@@ -73,23 +77,27 @@ final class InboundRegionConnection: Sendable {
             try? await localCluster.updateLevel(received.level, ofRegion: region)
             try? await localCluster.updateAuthorities(received.authorities, of: caller.region, from: certificate)
             let greeting = GreetingResponse(
-                dialsCaller: !caller.region.endpoints.isEmpty, endpoints: try caller.isPaused ? [] : caller.given.local ?? localCluster.endpoints(),
+                dialsCaller: !caller.region.endpoints.isEmpty,
+                endpoints: try caller.isPaused ? [] : caller.given.local ?? localCluster.endpoints(),
                 members: try localCluster.members(for: caller), level: try localCluster.store.level(),
                 authorities: try localCluster.store.region(region).map(localCluster.authorityUpdate))
             return RegionFrame(kind: .greeted, body: greeting.body)
         case .beginSession:
             return RegionFrame(kind: .sessionBegun, body: try await localCluster.beginSession(from: region).body)
         case .deliver:
-            let answer = try await localCluster.receive(try Delivery(decoding: request.body), from: region, at: remoteLevel.withLock { $0 })
+            let answer = try await localCluster.receive(
+                try Delivery(decoding: request.body), from: region, at: remoteLevel.withLock { $0 })
             return RegionFrame(kind: .delivered, body: answer)
         case .openSession, .fetch:
             // Least privilege: a region that can be dialled has no need to fetch, so it may not.
             guard caller.region.endpoints.isEmpty else { throw RegionRefusal.malformed }
             if request.kind == .fetch { return try await fetch(after: request.body, for: region) }
-            let opened = try await Outbox(try SessionStart(decoding: request.body), to: region, at: remoteLevel.withLock { $0 }, of: localCluster)
+            let opened = try await Outbox(
+                try SessionStart(decoding: request.body), to: region, at: remoteLevel.withLock { $0 }, of: localCluster)
             outbox.withLock { $0 = opened }
             return RegionFrame(kind: .sessionOpened, body: ByteBuffer())
-        case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched: throw RegionRefusal.malformed
+        case .refusal, .pair, .paired, .greeted, .sessionBegun, .delivered, .sessionOpened, .fetched:
+            throw RegionRefusal.malformed
         }
     }
 
@@ -103,7 +111,11 @@ final class InboundRegionConnection: Sendable {
         let deadline = ContinuousClock.now + Self.longPollTimeout
         var batch: Delivery?
         while batch == nil, ContinuousClock.now < deadline, let record = try localCluster.store.region(region) {
-            if record.isPaused { try await Task.sleep(for: Outbox.pollInterval) } else { batch = try await outbox.next() }
+            if record.isPaused {
+                try await Task.sleep(for: Outbox.pollInterval)
+            } else {
+                batch = try await outbox.next()
+            }
         }
         // The caller's CA may have been dropped during the wait.
         guard authenticatedRegion() != nil else { throw RegionRefusal.sessionEnded }

@@ -6,7 +6,9 @@ extension LocalClusterContext {
     /// - Parameter occupant: The secret that has the same name in the replica's region; nil if the name is free.
     func authorizeOverwrite(_ forced: PendingDelivery, by occupant: SecretProtection?) throws -> PendingDelivery {
         var delivery = forced
-        if let occupant, let requester = forced.requester, try overwriteAuthorizer?.allows(requester, toOverwrite: occupant) == true {
+        if let occupant, let requester = forced.requester,
+            try overwriteAuthorizer?.allows(requester, toOverwrite: occupant) == true
+        {
             delivery.allowOverwrite(of: occupant)
         } else {
             delivery.cancelOverwrite(occupant == nil ? nil : .overwriteDenied)

@@ -9,23 +9,33 @@ extension LocalClusterContext {
     /// Starts a delivery session for `region`, which ends the previous one.
     func beginSession(from region: String) async throws -> SessionStart {
         let outcome = try await change(.beginSession(from: region))
-        guard case .session(let number, let history) = outcome.regionAnswer else { throw RegionRefusal(outcome) ?? .unavailable }
+        guard case .session(let number, let history) = outcome.regionAnswer else {
+            throw RegionRefusal(outcome) ?? .unavailable
+        }
         return SessionStart(number: number, historyID: history)
     }
 
     /// - Parameter level: The sending region's feature level.
     /// - Returns: The response body.
-    func receive(_ delivery: Delivery, from region: String, at level: FeatureLevel = .newest) async throws -> ByteBuffer {
+    func receive(_ delivery: Delivery, from region: String, at level: FeatureLevel = .newest) async throws -> ByteBuffer
+    {
         switch delivery.subject {
-        case .secrets: try await receive(delivery.batch, from: region, session: delivery.session).map { $0.compatibleResult(at: level) }.body
-        case .digests: try await compare(try CopyDigest.decode(delivery.batch.bytes), from: region, session: delivery.session).body
+        case .secrets:
+            try await receive(delivery.batch, from: region, session: delivery.session).map {
+                $0.compatibleResult(at: level)
+            }.body
+        case .digests:
+            try await compare(try CopyDigest.decode(delivery.batch.bytes), from: region, session: delivery.session).body
         case .occupants: try await occupants(delivery.batch, for: region, session: delivery.session)
-        case .accounts: try await answer(try AccountsRequest(decoding: delivery.batch.bytes), from: region, session: delivery.session)
+        case .accounts:
+            try await answer(
+                try AccountsRequest(decoding: delivery.batch.bytes), from: region, session: delivery.session)
         }
     }
 
     /// Compares the digests with the local replicas. Writes nothing to the log.
-    private func compare(_ digests: [CopyDigest], from region: String, session: UInt64) async throws -> [DeliveryResult] {
+    private func compare(_ digests: [CopyDigest], from region: String, session: UInt64) async throws -> [DeliveryResult]
+    {
         try await handle.catchUp()
         guard try store.region(region)?.session == session else { throw RegionRefusal.sessionEnded }
         return try digests.map { try store.compare($0, from: region) }
@@ -45,7 +55,9 @@ extension LocalClusterContext {
         try await handle.catchUp()
         for index in forced {
             let key = SecretKey(account: copies[index].account, name: copies[index].secret.name)
-            guard let policy = try store.occupant(of: key, for: region)?.policy, overwriteAuthorizer?.hasDeny(policy) ?? true else { continue }
+            guard let policy = try store.occupant(of: key, for: region)?.policy,
+                overwriteAuthorizer?.hasDeny(policy) ?? true
+            else { continue }
             copies[index].cancelOverwrite()
         }
     }
@@ -56,13 +68,18 @@ extension LocalClusterContext {
         try await protectOccupants(from: &copies, of: region)
         let replicas = try copies.map { try store.encryptedReplica(of: $0) }
         let outcome: Outcome
-        do throws(ProposalFailure) { outcome = try await propose(.deliver(from: region, session: session, replicas)) } catch {
+        do throws(ProposalFailure) {
+            outcome = try await propose(.deliver(from: region, session: session, replicas))
+        } catch {
             // Low disk space blocks values, but must not block policies and tags. For the blocked copies, the sender
             // follows up with their policies and tags alone.
             let revocations = replicas.filter { $0.canRevoke }
             guard error == .diskFull, revocations.count < replicas.count else { throw error }
             var results: ArraySlice<DeliveryResult> = []
-            if !revocations.isEmpty { results = try Self.results(in: try await propose(.deliver(from: region, session: session, revocations)))[...] }
+            if !revocations.isEmpty {
+                results = try Self.results(
+                    in: try await propose(.deliver(from: region, session: session, revocations)))[...]
+            }
             return replicas.map { $0.canRevoke ? results.popFirst() ?? .diskLow : .diskLow }
         }
         return try Self.results(in: outcome)

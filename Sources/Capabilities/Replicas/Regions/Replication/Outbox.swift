@@ -59,7 +59,9 @@ struct Outbox: Sendable {
     /// earlier sessions sent and settled.
     ///
     /// - Parameter level: The remote region's feature level.
-    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of localCluster: LocalClusterContext) async throws {
+    init(_ start: SessionStart, to region: String, at level: FeatureLevel, of localCluster: LocalClusterContext)
+        async throws
+    {
         self.localCluster = localCluster
         self.region = region
         session = start.number
@@ -68,7 +70,9 @@ struct Outbox: Sendable {
         supportsProtectionUpdates = level >= .v0_9
         supportsAuthors = level >= .v0_9
         accounts = AccountsOutbox(to: region, of: localCluster)
-        if let refusal = RegionRefusal(try await localCluster.change(.changeHistory(of: region, to: start.historyID))) { throw refusal }
+        if let refusal = RegionRefusal(try await localCluster.change(.changeHistory(of: region, to: start.historyID))) {
+            throw refusal
+        }
     }
 
     /// Returns the next batch with plaintext values, or nil if nothing is pending. Sleeps before each round, so that
@@ -89,7 +93,9 @@ struct Outbox: Sendable {
         let index = try localCluster.store.committedIndex()
         if index != lastCommit.index { lastCommit = (index, .now) }
         // Wait for a commit, or settled changes would be sent again. Also, one change makes further changes likely.
-        if sentCount > 0 || ContinuousClock.now - lastCommit.at >= Self.commitDelayMax { await localCluster.handle.waitUntilVisible() }
+        if sentCount > 0 || ContinuousClock.now - lastCommit.at >= Self.commitDelayMax {
+            await localCluster.handle.waitUntilVisible()
+        }
         sentCount = 0
     }
 
@@ -97,7 +103,8 @@ struct Outbox: Sendable {
         let pending = try localCluster.store.pendingDeliveries(to: region, after: cursor, skipping: backoff)
         cursor = pending.last.map { $0.isLast ? 0 : $0.number } ?? 0
         sentCount += pending.count
-        let compared = comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
+        let compared =
+            comparesDigests ? pending.compactMap { delivery in CopyDigest(delivery).map { (delivery, $0) } } : []
         if cursor == 0 { comparesDigests = false }
         guard !compared.isEmpty else { return try await prepareDelivery(pending) }
         batch = compared.map(\.0)
@@ -109,19 +116,25 @@ struct Outbox: Sendable {
     private mutating func prepareDelivery(_ pending: [PendingDelivery]) async throws -> Delivery? {
         let indices = pending.indices.filter { pending[$0].requester != nil }
         guard !indices.isEmpty else { return try await copiesDelivery(of: pending) }
-        guard supportsProtectionUpdates else { return try await copiesDelivery(of: pending.map { localCluster.authorizeBlindOverwrite($0) }) }
+        guard supportsProtectionUpdates else {
+            return try await copiesDelivery(of: pending.map { localCluster.authorizeBlindOverwrite($0) })
+        }
         heldDeliveries = pending
         forcedIndices = indices
-        return Delivery(session: session, subject: .occupants, batch: OccupantsQuery.encodeRequest(indices.map { pending[$0].key }))
+        return Delivery(
+            session: session, subject: .occupants, batch: OccupantsQuery.encodeRequest(indices.map { pending[$0].key }))
     }
 
     /// Authorizes the forced replicas against the occupants in the response. Names that did not fit into the response
     /// are queried again.
     private mutating func decideOverwrites(by answer: ByteBuffer) async throws {
         let scope = ARNScope(partition: localCluster.store.scope.partition, region: region)
-        let occupants = try OccupantsQuery.decodeResponse(answer.readableBytesSpan, to: forcedIndices.map { heldDeliveries[$0].key }, in: scope)
+        let occupants = try OccupantsQuery.decodeResponse(
+            answer.readableBytesSpan, to: forcedIndices.map { heldDeliveries[$0].key }, in: scope)
         await localCluster.handle.waitUntilVisible()
-        for (index, occupant) in zip(forcedIndices, occupants) { heldDeliveries[index] = try localCluster.authorizeOverwrite(heldDeliveries[index], by: occupant) }
+        for (index, occupant) in zip(forcedIndices, occupants) {
+            heldDeliveries[index] = try localCluster.authorizeOverwrite(heldDeliveries[index], by: occupant)
+        }
         forcedIndices = []
     }
 
@@ -156,7 +169,8 @@ struct Outbox: Sendable {
             } catch {
                 backoff.add(delivery)
                 if try canSendWithoutValues(delivery) { blocked.append((delivery, nil)) }
-                localCluster.logger.error("cannot read a secret for replication", metadata: ["region": "\(region)", "error": "\(error)"])
+                localCluster.logger.error(
+                    "cannot read a secret for replication", metadata: ["region": "\(region)", "error": "\(error)"])
             }
         }
         try await proposeSettlements(try setAsideBlocked(unsent))
@@ -199,19 +213,29 @@ struct Outbox: Sendable {
     /// Moves deliveries whose values are blocked to ``blocked``.
     ///
     /// - Returns: The remaining deliveries, which can be settled now.
-    private mutating func setAsideBlocked(_ results: [(PendingDelivery, DeliveryResult)]) throws -> [(PendingDelivery, DeliveryResult)] {
+    private mutating func setAsideBlocked(_ results: [(PendingDelivery, DeliveryResult)]) throws -> [(
+        PendingDelivery, DeliveryResult
+    )] {
         var remaining: [(PendingDelivery, DeliveryResult)] = []
         for (delivery, result) in results {
-            if result.blocksValues, try canSendWithoutValues(delivery) { blocked.append((delivery, result)) } else { remaining.append((delivery, result)) }
+            if result.blocksValues, try canSendWithoutValues(delivery) {
+                blocked.append((delivery, result))
+            } else {
+                remaining.append((delivery, result))
+            }
         }
         return remaining
     }
 
     private mutating func proposeSettlements(_ settled: [(PendingDelivery, DeliveryResult)]) async throws {
         guard !settled.isEmpty else { return }
-        for (delivery, result) in settled { if result.isRetryable { backoff.add(delivery) } else { backoff.remove(delivery) } }
+        for (delivery, result) in settled {
+            if result.isRetryable { backoff.add(delivery) } else { backoff.remove(delivery) }
+        }
         let level = try localCluster.store.level()
         let settlements = settled.map { Settlement($0, $1.compatibleResult(at: level)) }
-        if let refusal = RegionRefusal(try await localCluster.propose(.settle(region: region, settlements))) { throw refusal }
+        if let refusal = RegionRefusal(try await localCluster.propose(.settle(region: region, settlements))) {
+            throw refusal
+        }
     }
 }

@@ -26,9 +26,14 @@ struct RegionDialer: Sendable {
         var lastFailure = RegionLinkFailure.unreachable
         for endpoint in region.endpoints.shuffled() {
             do throws(RegionLinkFailure) {
-                let link = try await RegionLink.open(to: endpoint, frameBytesMax: InboundRegionConnection.frameBytesMax, on: group) {
+                let link = try await RegionLink.open(
+                    to: endpoint, frameBytesMax: InboundRegionConnection.frameBytesMax, on: group
+                ) {
                     () throws(TLSError) in
-                    try TLSContext.peer(credential: credential, trusting: record.region.authorityPEM, applicationProtocol: RegionProtocol.link) {
+                    try TLSContext.peer(
+                        credential: credential, trusting: record.region.authorityPEM,
+                        applicationProtocol: RegionProtocol.link
+                    ) {
                         record.admits($0)
                     }.makeSessionToAnyPeer()
                 }
@@ -43,7 +48,9 @@ extension RegionRecord {
     /// Whether a certificate belongs to one of the region's current nodes. The caller must verify that the region's CA
     /// issued it.
     func admits(_ certificate: Certificate) -> Bool {
-        guard let identity = PeerIdentity(certificate: certificate), identity.cluster == region.clusterID else { return false }
+        guard let identity = PeerIdentity(certificate: certificate), identity.cluster == region.clusterID else {
+            return false
+        }
         return members.admits(identity.node, issuedAt: ClusterAuthority.issueTime(of: certificate))
     }
 }

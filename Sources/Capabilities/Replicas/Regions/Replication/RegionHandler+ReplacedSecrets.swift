@@ -10,18 +10,23 @@ extension RegionHandler {
     }
 
     package func restoreReplaced(_ text: String) async throws {
-        let unknown = RegionAdminFailure(description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
-        guard case .arn(let arn) = SecretIdentifier(text, in: localCluster.store.scope), try await replacedSecrets().contains(where: { $0.arn == arn }) else {
+        let unknown = RegionAdminFailure(
+            description: "no replaced secret has that ARN; 'conclave region replaced list' shows those that there are")
+        guard case .arn(let arn) = SecretIdentifier(text, in: localCluster.store.scope),
+            try await replacedSecrets().contains(where: { $0.arn == arn })
+        else {
             throw unknown
         }
         let outcome = try await localCluster.change(.restoreReplaced(arn.reference), in: arn.account)
         if case .failed(.refusal(SecretFailure.secretAlreadyExists)) = outcome {
             throw RegionAdminFailure(
-                description: "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "
+                description:
+                    "another secret has the name '\(arn.name.rawValue)'; remove that first, a replica with RemoveRegionsFromReplication in "
                     + "the region of its primary")
         }
         if case .failed(.secretNotFound) = outcome { throw unknown }
         try check(outcome, "the secret is not restored")
-        localCluster.logger.notice("an operator restores a secret that another region had replaced", metadata: ["secret": "\(arn)"])
+        localCluster.logger.notice(
+            "an operator restores a secret that another region had replaced", metadata: ["secret": "\(arn)"])
     }
 }

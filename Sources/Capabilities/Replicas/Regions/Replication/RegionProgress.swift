@@ -52,7 +52,10 @@ final class RegionProgress: Sendable {
             defer { state.isFailing = true }
             return state.isFailing
         }
-        if !wasFailing { logger.warning("replication to a region failed; retrying", metadata: ["region": "\(region)", "reason": "it \(fault)"]) }
+        if !wasFailing {
+            logger.warning(
+                "replication to a region failed; retrying", metadata: ["region": "\(region)", "reason": "it \(fault)"])
+        }
     }
 
     /// Whether anything succeeded since the last call.

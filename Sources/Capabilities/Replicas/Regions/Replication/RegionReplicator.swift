@@ -53,7 +53,9 @@ package struct RegionReplicator: LeaderTask {
     private var ownAuthorities: String? { try? localCluster.store.clusterRecord()?.trustedPEM }
 
     /// The regions that this cluster dials. The others are paused, or dial this cluster and fetch.
-    private func dialableRegions() throws -> [Region] { try localCluster.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region) }
+    private func dialableRegions() throws -> [Region] {
+        try localCluster.store.regions().filter { !$0.isPaused && !$0.region.endpoints.isEmpty }.map(\.region)
+    }
 
     /// Replicates with a region until the task is cancelled, reconnecting with backoff.
     private func serve(_ region: Region) async {
@@ -63,7 +65,9 @@ package struct RegionReplicator: LeaderTask {
         contacts[region.name] = .init()
         defer { contacts[region.name] = nil }
         while !Task.isCancelled {
-            do { try await runSession(with: region, progress) } catch { if !Task.isCancelled { progress.recordFailure(RegionFault(error)) } }
+            do { try await runSession(with: region, progress) } catch {
+                if !Task.isCancelled { progress.recordFailure(RegionFault(error)) }
+            }
             if progress.takeSuccess() { backoff.reset() }
             // The sleep ends immediately on cancellation.
             try? await Task.sleep(for: .nanoseconds(backoff.delay(using: &random).nanoseconds))
@@ -109,13 +113,17 @@ package struct RegionReplicator: LeaderTask {
 
     /// Delivers pending changes for as long as the link is authorized. A session uses the feature levels from its
     /// start, so it ends when either level rises.
-    private func deliver(to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgress) async throws {
+    private func deliver(to region: Region, at levels: Levels, over link: RegionLink, _ progress: RegionProgress)
+        async throws
+    {
         let start = try await link.send(.beginSession, expecting: .sessionBegun) { try SessionStart(decoding: $0) }
         var outbox = try await Outbox(start, to: region.name, at: levels.theirs, of: localCluster)
         var greetedAt = ContinuousClock.now
         while try isAuthorized(link, of: region) {
             if let delivery = try await outbox.next() {
-                let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) { ByteBuffer(bytes: $0.readableBytesView) }
+                let answer = try await link.send(.deliver, delivery.body, expecting: .delivered) {
+                    ByteBuffer(bytes: $0.readableBytesView)
+                }
                 try await outbox.handleResponse(answer)
             }
             progress.recordSuccess()
@@ -135,7 +143,9 @@ package struct RegionReplicator: LeaderTask {
         try await link.send(.openSession, start.body, expecting: .sessionOpened) { _ in }
         var answer = ByteBuffer()
         while try !Task.isCancelled && isAuthorized(link, of: region) {
-            let delivery = try await link.send(.fetch, answer, expecting: .fetched) { $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil }
+            let delivery = try await link.send(.fetch, answer, expecting: .fetched) {
+                $0.readableBytes > 0 ? try Delivery(decoding: $0) : nil
+            }
             answer = ByteBuffer()
             if let delivery { answer = try await localCluster.receive(delivery, from: region.name, at: level) }
         }

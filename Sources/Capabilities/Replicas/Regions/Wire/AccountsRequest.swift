@@ -47,7 +47,8 @@ enum AccountsRequest: PlaintextMessage, Sendable {
             switch tag {
             case .check: return .check
             case .announce: return .announce(try reader.accountsHome())
-            case .list: return .list(try reader.accountNumber(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
+            case .list:
+                return .list(try reader.accountNumber(), after: try reader.field(max: StateLimits.identityKeyBytesMax))
             case .store: return .store(try reader.accountNumber(), try reader.plaintextAccountPart())
             }
         }
@@ -108,7 +109,9 @@ extension ByteReader {
         return id
     }
 
-    private mutating func secret() throws(DecodingFailure) -> SecretBytes { SecretBytes(copying: try take(try count(max: Self.keyBytesMax))) }
+    private mutating func secret() throws(DecodingFailure) -> SecretBytes {
+        SecretBytes(copying: try take(try count(max: Self.keyBytesMax)))
+    }
 
     fileprivate mutating func plaintextAccountPart() throws(DecodingFailure) -> PlaintextAccountPart {
         let max = StateLimits.identityRowsPerChangeMax
@@ -121,7 +124,8 @@ extension ByteReader {
                     secrets: try reader.list(max: max) { reader throws(DecodingFailure) in try reader.secret() })
             },
             rootKeys: try list(max: max) { reader throws(DecodingFailure) in
-                PlaintextAccountPart.RootKey(id: try reader.accessKeyID(), isActive: try reader.flag(), secret: try reader.secret())
+                PlaintextAccountPart.RootKey(
+                    id: try reader.accessKeyID(), isActive: try reader.flag(), secret: try reader.secret())
             })
     }
 }

@@ -18,7 +18,10 @@ struct GreetingResponse: Equatable {
     var level: FeatureLevel
     var authorities: AuthorityUpdate?
 
-    init(dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembers, level: FeatureLevel = .v0_5, authorities: AuthorityUpdate? = nil) {
+    init(
+        dialsCaller: Bool, endpoints: [NodeAddress], members: RegionMembers, level: FeatureLevel = .v0_5,
+        authorities: AuthorityUpdate? = nil
+    ) {
         self.dialsCaller = dialsCaller
         self.endpoints = endpoints
         self.members = members
@@ -45,7 +48,8 @@ struct GreetingResponse: Equatable {
             let members = try reader.regionMembers()
             let level = reader.regionLevel()
             let update = try reader.authorityUpdate(at: level)
-            return GreetingResponse(dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, authorities: update)
+            return GreetingResponse(
+                dialsCaller: dialsCaller, endpoints: endpoints, members: members, level: level, authorities: update)
         }
     }
 }
@@ -147,7 +151,9 @@ struct Delivery {
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
         var rest = body
-        guard let session = rest.readInteger(as: UInt64.self), let byte = rest.readInteger(as: UInt8.self) else { throw .truncated }
+        guard let session = rest.readInteger(as: UInt64.self), let byte = rest.readInteger(as: UInt8.self) else {
+            throw .truncated
+        }
         guard let subject = Subject(rawValue: byte) else { throw .unknownValue }
         self.init(session: session, subject: subject, batch: rest.withUnsafeReadableBytes { SecretBytes(copying: $0) })
     }

@@ -26,12 +26,16 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
     package var description: String {
         switch self {
         case .malformed: "it does not understand the request; run the same version of conclave in both regions"
-        case .tokenUnknown: "the token is unknown, expired or used up; make a new one there with: conclave region token create"
+        case .tokenUnknown:
+            "the token is unknown, expired or used up; make a new one there with: conclave region token create"
         case .tooManyAttempts: "too many attempts with wrong tokens came from this address; wait a minute and try again"
-        case .unavailable: "its cluster cannot write now; see that a majority of its nodes runs, and try again with the same token"
-        case .wrongRegion: "it serves another region than the one that you named; 'conclave cluster status' there shows which"
+        case .unavailable:
+            "its cluster cannot write now; see that a majority of its nodes runs, and try again with the same token"
+        case .wrongRegion:
+            "it serves another region than the one that you named; 'conclave cluster status' there shows which"
         case .sameRegion: "both clusters serve the same region; a secret's replica needs another one"
-        case .regionTaken: "it is paired with another cluster of this region; remove that one there first: conclave region remove"
+        case .regionTaken:
+            "it is paired with another cluster of this region; remove that one there first: conclave region remove"
         case .levelTooLow: "some of its nodes run a release without regions; upgrade them first"
         case .sessionEnded: "another session has begun"
         }
@@ -55,7 +59,9 @@ package enum RegionRefusal: UInt8, Error, Hashable, Sendable, CustomStringConver
     }
 
     init(decoding body: ByteBuffer) throws(DecodingFailure) {
-        guard body.readableBytes == 1, let refusal = body.readableBytesView.first.flatMap(Self.init(rawValue:)) else { throw .unknownValue }
+        guard body.readableBytes == 1, let refusal = body.readableBytesView.first.flatMap(Self.init(rawValue:)) else {
+            throw .unknownValue
+        }
         self = refusal
     }
 }

@@ -60,7 +60,9 @@ enum AccountLink: Equatable, Sendable {
             let other = try reader.arn()
             guard try reader.flag() else { return .replica(of: other, wasAssociated: try reader.flag()) }
             return .primary(
-                Association(replica: other, role: try reader.replicationRole(), position: try reader.number(), result: try reader.deliveryResult()))
+                Association(
+                    replica: other, role: try reader.replicationRole(), position: try reader.number(),
+                    result: try reader.deliveryResult()))
         }
     }
 }

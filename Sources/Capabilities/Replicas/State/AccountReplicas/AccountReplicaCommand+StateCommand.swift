@@ -12,7 +12,9 @@ extension Command {
 extension AccountReplicaCommand: StateCommand {
     package static let tags = [28]
 
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.accountReplicaCommand() }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self = try reader.accountReplicaCommand()
+    }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
@@ -57,7 +59,9 @@ extension AccountReplicaCommand: StateCommand {
         try transition.protection(ofSecret: secret.name, in: txn)
     }
 
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {

@@ -22,7 +22,8 @@ package enum AccountReplicaCommand: Equatable, Sendable {
     var secret: SecretReference {
         switch self {
         case .create(let command, _): command.secret
-        case .promote(let secret), .associate(let secret, _, _), .disassociate(let secret, _), .copy(let secret, _, _), .fail(let secret, _, _):
+        case .promote(let secret), .associate(let secret, _, _), .disassociate(let secret, _), .copy(let secret, _, _),
+            .fail(let secret, _, _):
             secret
         }
     }

@@ -33,13 +33,17 @@ extension StateStore {
             guard let link = try accountLink(of: record, in: txn) else { return nil }
             var replication =
                 switch link {
-                case .primary(let association): AccountReplication(isPrimary: true, linkedARN: link.linkedARN, role: association.role, status: .detached)
+                case .primary(let association):
+                    AccountReplication(
+                        isPrimary: true, linkedARN: link.linkedARN, role: association.role, status: .detached)
                 case .replica(_, let wasAssociated):
-                    AccountReplication(isPrimary: false, linkedARN: link.linkedARN, status: wasAssociated ? .detached : .pending)
+                    AccountReplication(
+                        isPrimary: false, linkedARN: link.linkedARN, status: wasAssociated ? .detached : .pending)
                 }
             guard let pair = try accountPair(of: record, in: txn) else { return replication }
             let isPending = try deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
-            replication.status = pair.association.result != .done ? .failed(pair.association.result) : isPending ? .inProgress : .inSync
+            replication.status =
+                pair.association.result != .done ? .failed(pair.association.result) : isPending ? .inProgress : .inSync
             replication.kmsKeyID = pair.replica.kmsKeyID
             return replication
         }
@@ -57,7 +61,9 @@ extension StateStore {
     }
 
     /// - Parameter number: The number of the last primary that the previous call returned; 0 to start.
-    package func pendingCopies(after number: UInt64, skipping backoff: DeliveryBackoff, limit: Int) throws -> [PendingCopy] {
+    package func pendingCopies(after number: UInt64, skipping backoff: DeliveryBackoff, limit: Int) throws
+        -> [PendingCopy]
+    {
         try environment.read { txn in
             var copies: [PendingCopy] = []
             try forEachDelivery(to: AccountLink.queueName, after: number, in: txn) { number, row in
@@ -65,11 +71,13 @@ extension StateStore {
                 guard let record = try record(row.key, in: txn), let pair = try accountPair(of: record, in: txn) else {
                     throw StoreError.corrupted(table: tables.deliveries.name)
                 }
-                let copy = SecretCopy(account: record.account, secret: record.reference, change: try pendingChange(for: pair, in: txn))
+                let copy = SecretCopy(
+                    account: record.account, secret: record.reference, change: try pendingChange(for: pair, in: txn))
                 copies.append(
                     PendingCopy(
                         primary: record, replica: pair.replica, role: pair.association.role,
-                        delivery: PendingDelivery(number: number, copy: copy, position: row.position, request: 0), lastResult: pair.association.result
+                        delivery: PendingDelivery(number: number, copy: copy, position: row.position, request: 0),
+                        lastResult: pair.association.result
                     ))
                 return copies.count < limit ? .continue : .stop
             }
@@ -82,7 +90,9 @@ extension StateStore {
     /// - Throws: ``DeliveryResult``, if one of the keys cannot be used.
     package func command(for pending: PendingCopy) throws -> AccountReplicaCommand {
         let material: KeyMaterial?
-        do { material = try self.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account) } catch let failure as KeyFailure {
+        do {
+            material = try self.material(ofKeyNamed: pending.replica.kmsKeyID, for: pending.replica.account)
+        } catch let failure as KeyFailure {
             throw DeliveryResult(failure)
         }
         guard var copy = try? decryptDelivery(pending.delivery) else { throw DeliveryResult.unreadable }
@@ -93,7 +103,9 @@ extension StateStore {
 
     // MARK: Within a transaction
 
-    private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws -> SecretCopy<EncryptedValue>.Change {
+    private func pendingChange(for pair: AccountPair, in txn: borrowing ReadTransaction) throws
+        -> SecretCopy<EncryptedValue>.Change
+    {
         var content = try content(of: pair.primary, in: txn) { _ in true }
         content.kmsKeyID = nil
         content.tags = nil
@@ -102,7 +114,8 @@ extension StateStore {
         var replica = pair.replica
         try loadVersions(into: &replica, in: txn)
         if case .usable(let key) = try replicaKey(of: replica, in: txn) {
-            for index in content.versions.indices where try matchingVersion(of: replica, sameAs: content.versions[index], under: key, in: txn) != nil {
+            for index in content.versions.indices
+            where try matchingVersion(of: replica, sameAs: content.versions[index], under: key, in: txn) != nil {
                 content.versions[index].value = nil
             }
         }
@@ -111,7 +124,9 @@ extension StateStore {
     }
 
     func accountLink(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> AccountLink? {
-        guard let row = try open(tables.regions, key: AccountLink.key(record.number).span.bytes, in: txn) else { return nil }
+        guard let row = try open(tables.regions, key: AccountLink.key(record.number).span.bytes, in: txn) else {
+            return nil
+        }
         return try decode(tables.regions) { try AccountLink(decoding: row.span.bytes) }
     }
 
@@ -121,8 +136,10 @@ extension StateStore {
             let reverseLink = try accountLink(of: other, in: txn), reverseLink.linkedARN == arn(of: secret)
         else { return nil }
         switch (link, reverseLink) {
-        case (.primary(let association), .replica): return AccountPair(primary: secret, replica: other, association: association)
-        case (.replica, .primary(let association)): return AccountPair(primary: other, replica: secret, association: association)
+        case (.primary(let association), .replica):
+            return AccountPair(primary: secret, replica: other, association: association)
+        case (.replica, .primary(let association)):
+            return AccountPair(primary: other, replica: secret, association: association)
         case (.primary, .primary), (.replica, .replica): return nil
         }
     }

@@ -17,26 +17,39 @@ extension Transition {
         }
     }
 
-    private mutating func create(_ command: CreateSecret, replicaOf primary: SecretARN, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func create(_ command: CreateSecret, replicaOf primary: SecretARN, in txn: inout WriteTransaction)
+        throws -> Outcome
+    {
         let outcome = try createSecret(command, in: &txn)
-        if let record = try find(command.secret, in: txn) { try link(record, .replica(of: primary, wasAssociated: false), in: &txn) }
+        if let record = try find(command.secret, in: txn) {
+            try link(record, .replica(of: primary, wasAssociated: false), in: &txn)
+        }
         return outcome
     }
 
-    private mutating func promote(accountReplica secret: SecretReference, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func promote(accountReplica secret: SecretReference, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        guard case .replica? = try store.accountLink(of: record, in: txn) else { throw RegionFailure.notReplica.asFailure }
+        guard case .replica? = try store.accountLink(of: record, in: txn) else {
+            throw RegionFailure.notReplica.asFailure
+        }
         try unlink(record, in: &txn)
         return .secret(arn(record))
     }
 
-    private mutating func associate(_ secret: SecretReference, with other: SecretARN, role: String?, in txn: inout WriteTransaction) throws -> Outcome
-    {
+    private mutating func associate(
+        _ secret: SecretReference, with other: SecretARN, role: String?, in txn: inout WriteTransaction
+    ) throws -> Outcome {
         let record = try requireLiveSecret(secret, in: txn)
-        guard let replica = try store.record(of: other, in: txn), case .replica(arn(record), _)? = try store.accountLink(of: replica, in: txn) else {
+        guard let replica = try store.record(of: other, in: txn),
+            case .replica(arn(record), _)? = try store.accountLink(of: replica, in: txn)
+        else {
             throw RegionFailure.notItsReplica.asFailure
         }
-        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != other { throw RegionFailure.secondAccountReplica.asFailure }
+        if let pair = try store.accountPair(of: record, in: txn), pair.association.replica != other {
+            throw RegionFailure.secondAccountReplica.asFailure
+        }
         try link(replica, .replica(of: arn(record), wasAssociated: true), in: &txn)
         try link(record, .primary(AccountLink.Association(replica: other, role: role, position: index)), in: &txn)
         try enqueueForAccountReplica(of: record, in: &txn)
@@ -44,9 +57,12 @@ extension Transition {
         return .secret(arn(record))
     }
 
-    private mutating func disassociate(_ secret: SecretReference, from other: SecretARN, in txn: inout WriteTransaction) throws -> Outcome {
+    private mutating func disassociate(_ secret: SecretReference, from other: SecretARN, in txn: inout WriteTransaction)
+        throws -> Outcome
+    {
         guard let record = try find(secret, in: txn) else { throw StoreFailure.secretNotFound }
-        guard case .primary(let association)? = try store.accountLink(of: record, in: txn), association.replica == other else {
+        guard case .primary(let association)? = try store.accountLink(of: record, in: txn), association.replica == other
+        else {
             throw RegionFailure.notItsReplica.asFailure
         }
         try unlink(record, in: &txn)
@@ -55,18 +71,25 @@ extension Transition {
 
     // MARK: Copies
 
-    private mutating func currentAccountPair(of secret: SecretReference, at position: UInt64, in txn: borrowing WriteTransaction) throws -> AccountPair? {
-        guard let record = try find(secret, in: txn), let pair = try store.accountPair(of: record, in: txn) else { return nil }
+    private mutating func currentAccountPair(
+        of secret: SecretReference, at position: UInt64, in txn: borrowing WriteTransaction
+    ) throws -> AccountPair? {
+        guard let record = try find(secret, in: txn), let pair = try store.accountPair(of: record, in: txn) else {
+            return nil
+        }
         return position >= pair.association.position ? pair : nil
     }
 
     private mutating func applyAccountCopy(
-        _ copy: SecretCopy<ReplicaValue>, of secret: SecretReference, at position: UInt64, in txn: inout WriteTransaction
+        _ copy: SecretCopy<ReplicaValue>, of secret: SecretReference, at position: UInt64,
+        in txn: inout WriteTransaction
     ) throws -> Outcome {
         guard let pair = try currentAccountPair(of: secret, at: position, in: txn) else { return .done }
         if case .values(let versions) = copy.change { _ = try addReplicaValues(versions, to: pair.replica, in: &txn) }
         // A copy that cannot be applied stays pending.
-        guard case .stored(let content) = copy.change, case .usable(let key) = try store.replicaKey(of: pair.replica, in: txn) else { return .done }
+        guard case .stored(let content) = copy.change,
+            case .usable(let key) = try store.replicaKey(of: pair.replica, in: txn)
+        else { return .done }
         var replica = pair.replica
         try store.loadVersions(into: &replica, in: txn)
         guard try hasAllValues(content.versions, with: replica, under: key, in: txn) else { return .done }
@@ -78,21 +101,29 @@ extension Transition {
             replica.touch(at: mutation.at)
             try save(&replica, replacing: SecretSortKeys(original), in: &txn)
         }
-        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.position == position { try clearPendingCopy(pair, in: &txn) }
+        if try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn)?.position == position {
+            try clearPendingCopy(pair, in: &txn)
+        }
         try recordCopyResult(pair, at: position, .done, in: &txn)
         return .done
     }
 
-    private mutating func recordCopyFailure(_ secret: SecretReference, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws
+    private mutating func recordCopyFailure(
+        _ secret: SecretReference, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
+    ) throws
         -> Outcome
     {
-        if let pair = try currentAccountPair(of: secret, at: position, in: txn), try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil {
+        if let pair = try currentAccountPair(of: secret, at: position, in: txn),
+            try store.deliveryRow(to: AccountLink.queueName, pair.primary.number, in: txn) != nil
+        {
             try recordCopyResult(pair, at: position, result, in: &txn)
         }
         return .done
     }
 
-    private mutating func recordCopyResult(_ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction) throws {
+    private mutating func recordCopyResult(
+        _ pair: AccountPair, at position: UInt64, _ result: DeliveryResult, in txn: inout WriteTransaction
+    ) throws {
         var association = pair.association
         association.position = position
         association.result = result
@@ -102,7 +133,9 @@ extension Transition {
         tables.deliveries.changedRows.recordChange(deliveryKey.span.bytes, at: index)
         let primary = arn(pair.primary)
         let error = result == .done ? nil : "\(result)"
-        note("ReplicationSent", on: primary, ["replica": association.replica.description, "role": association.role], error: error)
+        note(
+            "ReplicationSent", on: primary, ["replica": association.replica.description, "role": association.role],
+            error: error)
         note("ReplicationReceived", on: association.replica, ["primary": primary.description], error: error)
     }
 
@@ -111,8 +144,11 @@ extension Transition {
     /// Refuses the mutation if the secret's link forbids it.
     func check(_ link: AccountLink, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
         switch (link, mutation.command.value as? SecretCommand) {
-        case (.primary, .deleteSecret?): if try store.accountPair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
-        case (.primary, _), (_, .tagResource?), (_, .untagResource?), (_, .putResourcePolicy?), (_, .deleteResourcePolicy?): break
+        case (.primary, .deleteSecret?):
+            if try store.accountPair(of: record, in: txn) != nil { throw RegionFailure.hasAccountReplica.asFailure }
+        case (.primary, _), (_, .tagResource?), (_, .untagResource?), (_, .putResourcePolicy?),
+            (_, .deleteResourcePolicy?):
+            break
         case (.replica, _): throw RegionFailure.isAccountReplica.asFailure
         }
     }
@@ -134,6 +170,8 @@ extension Transition {
     }
 
     private mutating func clearPendingCopy(_ pair: AccountPair, in txn: inout WriteTransaction) throws {
-        try delete(tables.deliveries, key: StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number).span.bytes, in: &txn)
+        try delete(
+            tables.deliveries,
+            key: StateKeys.delivery(to: AccountLink.queueName, secret: pair.primary.number).span.bytes, in: &txn)
     }
 }

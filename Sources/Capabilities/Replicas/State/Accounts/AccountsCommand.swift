@@ -85,8 +85,12 @@ extension ByteReader {
         case .store:
             let part = AccountPart(
                 isFirst: try flag(), isLast: try flag(),
-                rows: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.identityRow() },
-                rootKeys: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in try reader.putAccessKey() })
+                rows: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
+                    try reader.identityRow()
+                },
+                rootKeys: try list(max: StateLimits.identityRowsPerChangeMax) { reader throws(DecodingFailure) in
+                    try reader.putAccessKey()
+                })
             return .store(part, from: try regionName(), session: try number())
         }
     }

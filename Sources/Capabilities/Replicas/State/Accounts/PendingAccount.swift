@@ -71,7 +71,8 @@ extension Transition {
     /// Marks the mutation's account as pending for every follower. Called when the account is created, or its
     /// identities or root keys change.
     mutating func markAccountPendingForFollowers(in txn: inout WriteTransaction) throws {
-        guard mutation.level >= .v0_9, let home = try store.accountsHome(in: txn), home.region == store.scope.region else { return }
+        guard mutation.level >= .v0_9, let home = try store.accountsHome(in: txn), home.region == store.scope.region
+        else { return }
         for region in home.followers { try markAccountPending(mutation.account, for: region, in: &txn) }
     }
 
@@ -80,13 +81,16 @@ extension Transition {
         guard mutation.level >= .v0_9 else { return }
         var accounts: [AccountID] = []
         try tables.accounts.raw.forEach(in: txn) { key, _ in
-            if let account = StateKeys.number(decoding: key).flatMap({ AccountID(rawValue: $0) }) { accounts.append(account) }
+            if let account = StateKeys.number(decoding: key).flatMap({ AccountID(rawValue: $0) }) {
+                accounts.append(account)
+            }
             return .continue
         }
         for region in regions { for account in accounts { try markAccountPending(account, for: region, in: &txn) } }
     }
 
-    mutating func settle(_ accounts: [PendingAccount], region: String, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func settle(_ accounts: [PendingAccount], region: String, in txn: inout WriteTransaction) throws -> Outcome
+    {
         for sent in accounts {
             guard var known = try pendingAccount(sent.account, for: region, in: txn) else { continue }
             if known.position == sent.position {
@@ -100,17 +104,24 @@ extension Transition {
         return .done
     }
 
-    private mutating func markAccountPending(_ account: AccountID, for region: String, in txn: inout WriteTransaction) throws {
+    private mutating func markAccountPending(_ account: AccountID, for region: String, in txn: inout WriteTransaction)
+        throws
+    {
         let since = try pendingAccount(account, for: region, in: txn)?.since ?? mutation.at
         try save(PendingAccount(account: account, position: index, since: since), for: region, in: &txn)
     }
 
-    private func pendingAccount(_ account: AccountID, for region: String, in txn: borrowing WriteTransaction) throws -> PendingAccount? {
-        guard let row = try store.open(tables.regions, key: PendingAccount.key(of: region, account).span.bytes, in: txn) else { return nil }
+    private func pendingAccount(_ account: AccountID, for region: String, in txn: borrowing WriteTransaction) throws
+        -> PendingAccount?
+    {
+        guard let row = try store.open(tables.regions, key: PendingAccount.key(of: region, account).span.bytes, in: txn)
+        else { return nil }
         return try store.decode(tables.regions) { try PendingAccount(decoding: row.span.bytes) }
     }
 
     private mutating func save(_ pending: PendingAccount, for region: String, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: PendingAccount.key(of: region, pending.account).span.bytes, in: &txn) { pending.encode(to: &$0) }
+        try seal(tables.regions, key: PendingAccount.key(of: region, pending.account).span.bytes, in: &txn) {
+            pending.encode(to: &$0)
+        }
     }
 }

@@ -6,8 +6,11 @@ extension StateStore {
     /// Returns nil if this region does not share accounts.
     package func accountsHome() throws -> AccountsHome? { try environment.read { txn in try accountsHome(in: txn) } }
 
-    /// The accounts that the home region also has, ordered by number. `decodeAccountSyncState` is the account's sync state.
-    package func accountSyncStates() throws -> [(account: AccountID, tie: AccountSyncState)] { try environment.read { txn in try accountSyncStates(in: txn) } }
+    /// The accounts that the home region also has, ordered by number. `decodeAccountSyncState` is the account's sync
+    /// state.
+    package func accountSyncStates() throws -> [(account: AccountID, tie: AccountSyncState)] {
+        try environment.read { txn in try accountSyncStates(in: txn) }
+    }
 
     // MARK: Within a transaction
 
@@ -16,20 +19,31 @@ extension StateStore {
         return try decode(tables.regions) { try AccountsHome(decoding: row.span.bytes) }
     }
 
-    func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(account: AccountID, tie: AccountSyncState)] {
+    func accountSyncStates(in txn: borrowing some Transaction & ~Copyable) throws -> [(
+        account: AccountID, tie: AccountSyncState
+    )] {
         try regionRows(prefix: StateKeys.accountSyncStates, in: txn).map { key, row in
-            let number = StateKeys.number(decoding: key.span.bytes.extracting(droppingFirst: StateKeys.accountSyncStates.count))
-            guard let account = number.flatMap({ AccountID(rawValue: $0) }) else { throw StoreError.corrupted(table: tables.regions.name) }
+            let number = StateKeys.number(
+                decoding: key.span.bytes.extracting(droppingFirst: StateKeys.accountSyncStates.count))
+            guard let account = number.flatMap({ AccountID(rawValue: $0) }) else {
+                throw StoreError.corrupted(table: tables.regions.name)
+            }
             return (account, try decodeAccountSyncState(row))
         }
     }
 
-    func accountSyncState(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws -> AccountSyncState? {
-        try open(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: txn).map { try decodeAccountSyncState($0) }
+    func accountSyncState(of account: AccountID, in txn: borrowing some Transaction & ~Copyable) throws
+        -> AccountSyncState?
+    {
+        try open(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: txn).map {
+            try decodeAccountSyncState($0)
+        }
     }
 
     private func decodeAccountSyncState(_ row: [UInt8]) throws -> AccountSyncState {
-        guard row.count == 1, let syncState = AccountSyncState(rawValue: row[0]) else { throw StoreError.corrupted(table: tables.regions.name) }
+        guard row.count == 1, let syncState = AccountSyncState(rawValue: row[0]) else {
+            throw StoreError.corrupted(table: tables.regions.name)
+        }
         return syncState
     }
 }

@@ -19,11 +19,17 @@ extension Transition {
         if try store.accessRevision(of: account, in: txn) == nil { _ = try createAccount(in: &txn) }
         for key in part.rootKeys { try receive(key, in: &txn) }
         guard part.isLast else {
-            for row in part.rows { try seal(tables.regions, key: StateKeys.stagedRow(of: account, row.key).span.bytes, in: &txn) { $0.write(row) } }
+            for row in part.rows {
+                try seal(tables.regions, key: StateKeys.stagedRow(of: account, row.key).span.bytes, in: &txn) {
+                    $0.write(row)
+                }
+            }
             return .done
         }
         let staged = try store.regionRows(prefix: StateKeys.stagedRow(of: account, []), in: txn).map { _, row in
-            try store.decode(tables.regions) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() } }
+            try store.decode(tables.regions) {
+                try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.identityRow() }
+            }
         }
         try deleteRegionRows(StateKeys.stagedRows, in: &txn)
         try write(staged + part.rows, in: &txn)

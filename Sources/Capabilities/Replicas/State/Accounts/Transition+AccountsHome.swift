@@ -12,7 +12,9 @@ extension Transition {
             var home = known ?? AccountsHome(region: store.scope.region)
             guard home.region == store.scope.region else { throw RegionFailure.homeIs(home.region).asFailure }
             guard !home.followers.contains(name) else { break }
-            guard home.followers.count < StateLimits.replicasPerSecretMax else { throw RegionFailure.tooManyReplicas.asFailure }
+            guard home.followers.count < StateLimits.replicasPerSecretMax else {
+                throw RegionFailure.tooManyReplicas.asFailure
+            }
             home.followers.append(name)
             try save(home, in: &txn)
             try markAllAccountsPending(for: [name], in: &txn)
@@ -22,7 +24,9 @@ extension Transition {
             try endSession(of: name, in: &txn)
             try save(AccountsHome(region: name), in: &txn)
         case .replace:
-            guard let known, try store.accountSyncState(of: mutation.account, in: txn) != nil else { throw StoreFailure.accountNotFound }
+            guard let known, try store.accountSyncState(of: mutation.account, in: txn) != nil else {
+                throw StoreFailure.accountNotFound
+            }
             try endSession(of: known.region, in: &txn)
             try save(.follows, of: mutation.account, in: &txn)
         case .leave: try stopSharingAllAccounts(in: &txn)
@@ -45,15 +49,21 @@ extension Transition {
     /// Refuses a change to the mutation's account if another region is its home.
     func checkAccountIsWritable(in txn: borrowing WriteTransaction) throws {
         guard let home = try store.accountsHome(in: txn) else { return }
-        guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows else { throw RegionFailure.homeIs(home.region).asFailure }
+        guard !home.isSuperseded, try store.accountSyncState(of: mutation.account, in: txn) != .follows else {
+            throw RegionFailure.homeIs(home.region).asFailure
+        }
     }
 
     mutating func takeOverAccounts(from name: String, promotion: UInt32, in txn: inout WriteTransaction) throws {
         guard let former = try store.accountsHome(in: txn), former.region == name else { return }
         let paired = try store.regions(in: txn).map(\.region.name)
-        let followers = paired.filter { $0 == name || former.followers.contains($0) }.prefix(StateLimits.replicasPerSecretMax)
+        let followers = paired.filter { $0 == name || former.followers.contains($0) }.prefix(
+            StateLimits.replicasPerSecretMax)
         try stopSharingAllAccounts(in: &txn)
-        try save(AccountsHome(region: store.scope.region, promotion: max(promotion, former.rank.nextPromotion), followers: Array(followers)), in: &txn)
+        try save(
+            AccountsHome(
+                region: store.scope.region, promotion: max(promotion, former.rank.nextPromotion),
+                followers: Array(followers)), in: &txn)
         try markAllAccountsPending(for: Array(followers), in: &txn)
     }
 
@@ -77,7 +87,9 @@ extension Transition {
     }
 
     private mutating func stopSharingAllAccounts(in txn: inout WriteTransaction) throws {
-        for prefix in [StateKeys.accountsHome, StateKeys.accountSyncStates, StateKeys.stagedRows, PendingAccount.keyPrefix] {
+        for prefix in [
+            StateKeys.accountsHome, StateKeys.accountSyncStates, StateKeys.stagedRows, PendingAccount.keyPrefix,
+        ] {
             try deleteRegionRows(prefix, in: &txn)
         }
     }
@@ -89,10 +101,14 @@ extension Transition {
     }
 
     mutating func save(_ syncState: AccountSyncState, of account: AccountID, in txn: inout WriteTransaction) throws {
-        try seal(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: &txn) { $0.write(syncState.rawValue) }
+        try seal(tables.regions, key: StateKeys.accountSyncState(of: account).span.bytes, in: &txn) {
+            $0.write(syncState.rawValue)
+        }
     }
 
     mutating func deleteRegionRows(_ prefix: ShortBytes, in txn: inout WriteTransaction) throws {
-        for (key, _) in try store.regionRows(prefix: prefix, in: txn) { try delete(tables.regions, key: key.span.bytes, in: &txn) }
+        for (key, _) in try store.regionRows(prefix: prefix, in: txn) {
+            try delete(tables.regions, key: key.span.bytes, in: &txn)
+        }
     }
 }

@@ -9,7 +9,8 @@ package import State
 /// attributes that policies evaluate. Since ``FeatureLevel/v0_9``.
 ///
 ///     request:   list of (account | name)
-///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function), for as many names as fit
+///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function), for as many
+///     names as fit
 package enum OccupantsQuery {
     package static func encodeRequest(_ keys: [SecretKey]) -> SecretBytes {
         var bytes: [UInt8] = []
@@ -22,11 +23,14 @@ package enum OccupantsQuery {
 
     /// - Parameter scope: The ARN scope of the responding region.
     /// - Returns: One element for each of the leading keys, and at least one. An element is nil if the name is free.
-    package static func decodeResponse(_ answer: RawSpan, to keys: [SecretKey], in scope: ARNScope) throws(DecodingFailure) -> [SecretProtection?] {
+    package static func decodeResponse(_ answer: RawSpan, to keys: [SecretKey], in scope: ARNScope)
+        throws(DecodingFailure) -> [SecretProtection?]
+    {
         try ByteReader.decode(answer) { reader throws(DecodingFailure) in
             var occupants: [SecretProtection?] = []
             for key in keys.prefix(try reader.count(max: keys.count)) {
-                occupants.append(try reader.optional { reader throws(DecodingFailure) in try reader.occupant(of: key, in: scope) })
+                occupants.append(
+                    try reader.optional { reader throws(DecodingFailure) in try reader.occupant(of: key, in: scope) })
             }
             guard !occupants.isEmpty else { throw .truncated }
             return occupants
@@ -38,7 +42,9 @@ extension StateStore {
     /// Returns the protection of the secret with that name, unless the secret is already a replica from `region`.
     package func occupant(of key: SecretKey, for region: String) throws -> SecretProtection? {
         try environment.read { txn -> SecretProtection? in
-            guard let record = try record(key, in: txn), try replication(of: record.number, in: txn)?.isReplica(of: region) != true else {
+            guard let record = try record(key, in: txn),
+                try replication(of: record.number, in: txn)?.isReplica(of: region) != true
+            else {
                 return nil
             }
             return try protection(of: record, in: txn)
@@ -74,12 +80,16 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func occupant(of key: SecretKey, in scope: ARNScope) throws(DecodingFailure) -> SecretProtection {
+    fileprivate mutating func occupant(of key: SecretKey, in scope: ARNScope) throws(DecodingFailure)
+        -> SecretProtection
+    {
         let suffix = try suffix()
         let primaryRegion = try regionName()
         let copied = try copiedProtection()
         return SecretProtection(
-            arn: scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix)), primaryRegion: primaryRegion, type: copied.type,
-            tags: copied.tags ?? [], policy: copied.policy, rotationFunction: try optionalText(max: StateLimits.functionARNBytesMax))
+            arn: scope.arn(account: key.account, SecretReference(name: key.name, suffix: suffix)),
+            primaryRegion: primaryRegion, type: copied.type,
+            tags: copied.tags ?? [], policy: copied.policy,
+            rotationFunction: try optionalText(max: StateLimits.functionARNBytesMax))
     }
 }

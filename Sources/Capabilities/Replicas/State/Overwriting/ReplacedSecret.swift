@@ -49,7 +49,8 @@ extension ReplacedSecret {
             let time = try reader.timestamp()
             let policy = try reader.optionalText(max: StateLimits.policyBytesMax)
             let record = try reader.rest()
-            return ReplacedSecret(record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time)
+            return ReplacedSecret(
+                record: try SecretRecord(decoding: record.span.bytes), policy: policy, region: region, replacedAt: time)
         }
     }
 }
@@ -68,7 +69,9 @@ extension StateStore {
     }
 
     /// Returns the replaced secrets whose recovery window has ended.
-    func dueReplacedSecrets(after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction) throws -> [SecretARN] {
+    func dueReplacedSecrets(after start: Timestamp?, by time: Timestamp, limit: Int, in txn: borrowing ReadTransaction)
+        throws -> [SecretARN]
+    {
         var due: [SecretARN] = []
         try forEachReplacedSecret(in: txn) { secret in
             guard due.count < limit, secret.deletionDate <= time else { return .stop }
@@ -78,7 +81,8 @@ extension StateStore {
         return due
     }
 
-    func forEachReplacedSecret(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step) throws {
+    func forEachReplacedSecret(in txn: borrowing some Transaction & ~Copyable, _ body: (ReplacedSecret) -> Step) throws
+    {
         let prefix = ReplacedSecret.keyPrefix
         try tables.regions.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
             let row = try keyring.openRecord(sealed, table: tables.regions.name, key: key)

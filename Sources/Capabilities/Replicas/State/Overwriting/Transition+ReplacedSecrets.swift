@@ -7,7 +7,9 @@ import State
 /// Retains, restores and purges secrets that another region has overwritten or removed.
 extension Transition {
     /// Frees the secret's name, keeps the secret as a ``ReplacedSecret``, and ends its rotation.
-    mutating func retainReplacedSecret(_ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction) throws {
+    mutating func retainReplacedSecret(
+        _ record: SecretRecord, replacedBy region: String, in txn: inout WriteTransaction
+    ) throws {
         let policy = try store.protection(of: record, in: txn).policy
         let replaced = ReplacedSecret(record: record, policy: policy, region: region, replacedAt: mutation.at)
         try remove(record, keepingVersions: true, in: &txn)
@@ -29,7 +31,9 @@ extension Transition {
         var last: ReplacedSecret?
         try store.forEachReplacedSecret(in: txn) { replaced in
             let record = replaced.record
-            if record.account == account, record.reference == secret, record.number > last?.record.number ?? 0 { last = replaced }
+            if record.account == account, record.reference == secret, record.number > last?.record.number ?? 0 {
+                last = replaced
+            }
             return .continue
         }
         guard let last else { throw StoreFailure.secretNotFound }

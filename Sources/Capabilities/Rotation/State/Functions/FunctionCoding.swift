@@ -108,8 +108,12 @@ extension ByteReader {
         switch try number(UInt8.self) {
         case 1: .putCode(try codeID(), part: try number(), try field())
         case 2: .dropUpload(try codeID())
-        case 3: .put(name: try functionNameOrARN(), known: try flag() ? try versionID() : nil, try flag() ? try function() : nil)
-        case 4: .invoke(function: try functionNameOrARN(), number: try number(), payload: try text(), isAwaited: try flag())
+        case 3:
+            .put(
+                name: try functionNameOrARN(), known: try flag() ? try versionID() : nil,
+                try flag() ? try function() : nil)
+        case 4:
+            .invoke(function: try functionNameOrARN(), number: try number(), payload: try text(), isAwaited: try flag())
         case 5: .claim(try invocationKey(), try claim(), until: try timestamp())
         case 6: .complete(try invocationKey(), nonce: try number(), secret: try flag() ? try name() : nil, try result())
         case 7: .expire(try invocationKey())
@@ -120,19 +124,24 @@ extension ByteReader {
     }
 
     /// Reads a function name or ARN.
-    mutating func functionNameOrARN() throws(DecodingFailure) -> String { try text(max: StateLimits.functionARNBytesMax) }
+    mutating func functionNameOrARN() throws(DecodingFailure) -> String {
+        try text(max: StateLimits.functionARNBytesMax)
+    }
 
     mutating func function() throws(DecodingFailure) -> StoredFunction {
         try expect(rowFormat)
         return StoredFunction(revision: try versionID(), code: try flag() ? try codeID() : nil, content: try field())
     }
 
-    mutating func codeID() throws(DecodingFailure) -> CodeID { CodeID(deadline: try timestamp(), nonce: try number(), partCount: try number()) }
+    mutating func codeID() throws(DecodingFailure) -> CodeID {
+        CodeID(deadline: try timestamp(), nonce: try number(), partCount: try number())
+    }
 
     mutating func invocation() throws(DecodingFailure) -> Invocation {
         try expect(rowFormat)
         return Invocation(
-            key: try invocationKey(), purpose: try purpose(), deadline: try flag() ? try timestamp() : nil, claim: try flag() ? try claim() : nil)
+            key: try invocationKey(), purpose: try purpose(), deadline: try flag() ? try timestamp() : nil,
+            claim: try flag() ? try claim() : nil)
     }
 
     mutating func invocationKey() throws(DecodingFailure) -> InvocationKey {

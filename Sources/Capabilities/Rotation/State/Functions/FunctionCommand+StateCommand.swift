@@ -12,7 +12,9 @@ extension Command {
 extension FunctionCommand: StateCommand {
     package static let tags = [22]
 
-    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) { self = try reader.functionCommand() }
+    package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
+        self = try reader.functionCommand()
+    }
 
     package func write(to bytes: inout [UInt8]) {
         bytes.write(UInt8(Self.tags[0]))
@@ -34,7 +36,8 @@ extension FunctionCommand: StateCommand {
         // Expiry may end a rotation step, but the command does not name the secret whose readers would have to wait. It
         // therefore commits before the response.
         case .expire: CommandEffects(resource: nil, others: [], rights: .unchanged, commit: .beforeAnswer)
-        case .complete(_, _, let secret, _): CommandEffects(resource: secret?.rawValue, others: [], rights: .unchanged, commit: .whenDue)
+        case .complete(_, _, let secret, _):
+            CommandEffects(resource: secret?.rawValue, others: [], rights: .unchanged, commit: .whenDue)
         case .putCode, .dropUpload, .invoke, .claim, .forget, .resumeAll: .none
         }
     }
@@ -65,7 +68,9 @@ extension FunctionCommand: StateCommand {
         }
     }
 
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {}
 }

@@ -10,10 +10,11 @@ package struct InvocationKey: Equatable, Sendable {
     /// Unique among the invocations that currently exist. Lower numbers run first.
     package var number: UInt64
 
-    package init(account: AccountID, function: String, number: UInt64) { 
-    self.account = account
-    self.function = function
-    self.number = number }
+    package init(account: AccountID, function: String, number: UInt64) {
+        self.account = account
+        self.function = function
+        self.number = number
+    }
 
     /// The row key while unclaimed. Waiting invocations are grouped by function, so that a runner can skip the
     /// functions it does not serve with one seek each.
@@ -47,10 +48,11 @@ package struct InvocationClaim: Equatable, Sendable {
     /// The runner's self-reported name.
     package var runner: String
 
-    package init(nonce: UInt64, receipt: String, runner: String) { 
-    self.nonce = nonce
-    self.receipt = receipt
-    self.runner = runner }
+    package init(nonce: UInt64, receipt: String, runner: String) {
+        self.nonce = nonce
+        self.receipt = receipt
+        self.runner = runner
+    }
 }
 
 package struct InvocationResult: Equatable, Sendable {
@@ -60,10 +62,11 @@ package struct InvocationResult: Equatable, Sendable {
     /// The tail of the function's output, returned to a direct caller.
     package var log: String
 
-    package init(isError: Bool, text: String, log: String = "") { 
-    self.isError = isError
-    self.text = text
-    self.log = log }
+    package init(isError: Bool, text: String, log: String = "") {
+        self.isError = isError
+        self.text = text
+        self.log = log
+    }
 }
 
 /// One call of a function. It is replicated state, so a runner may fetch it from one node and report to another.

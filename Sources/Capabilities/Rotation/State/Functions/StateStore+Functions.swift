@@ -5,10 +5,13 @@ package import State
 
 /// Queries for functions, their code and their invocations.
 extension StateStore {
-    package func function(_ key: FunctionKey) throws -> StoredFunction? { try environment.read { txn in try function(key, in: txn) } }
+    package func function(_ key: FunctionKey) throws -> StoredFunction? {
+        try environment.read { txn in try function(key, in: txn) }
+    }
 
     /// Returns an account's functions, sorted by name.
-    package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction] {
+    package func functions(of account: AccountID, after name: String = "", limit: Int = .max) throws -> [StoredFunction]
+    {
         try environment.read { txn in
             var found: [StoredFunction] = []
             let prefix = StateKeys.account(account)
@@ -26,7 +29,9 @@ extension StateStore {
     ///
     /// Functions are counted by key. Their rows are decrypted only if the code of all accounts together exceeds the
     /// limit.
-    package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws -> Bool {
+    package func hasRoom(for key: FunctionKey, codeByteCount: Int, functionsMax: Int, codeByteCountMax: Int) throws
+        -> Bool
+    {
         try environment.read { txn -> Bool in
             let prefix = StateKeys.account(key.account)
             let ownRowKey = key.rowKey.array
@@ -38,7 +43,9 @@ extension StateStore {
                 guard !row.withUnsafeBytes({ $0.elementsEqual(ownRowKey) }) else { return .continue }
                 count += 1
                 guard mustCountCode else { return .continue }
-                partCount += Int(try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?.partCount ?? 0)
+                partCount += Int(
+                    try function(in: try keyring.openRecord(sealed, table: tables.functions.name, key: row)).code?
+                        .partCount ?? 0)
                 return .continue
             }
             return count < functionsMax && partCount <= partCountMax
@@ -54,12 +61,16 @@ extension StateStore {
     }
 
     private func function(in row: [UInt8]) throws -> StoredFunction {
-        try decode(tables.functions) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() } }
+        try decode(tables.functions) {
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.function() }
+        }
     }
 
     // MARK: Invocations
 
-    package func invocation(_ key: InvocationKey) throws -> Invocation? { try environment.read { txn in try invocation(key, in: txn) } }
+    package func invocation(_ key: InvocationKey) throws -> Invocation? {
+        try environment.read { txn in try invocation(key, in: txn) }
+    }
 
     package func claimedInvocation(of account: AccountID, number: UInt64) throws -> Invocation? {
         try environment.read { txn in try invocation(row: InvocationKey.claimedRowKey(account, number), in: txn) }
@@ -71,7 +82,8 @@ extension StateStore {
             var found: [Invocation] = []
             let prefix = InvocationKey.prefix(account, isClaimed: true)
             try tables.invocations.raw.forEach(prefix: prefix.span.bytes, in: txn) { key, sealed in
-                found.append(try invocation(in: try keyring.openRecord(sealed, table: tables.invocations.name, key: key)))
+                found.append(
+                    try invocation(in: try keyring.openRecord(sealed, table: tables.invocations.name, key: key)))
                 return .continue
             }
             return found
@@ -86,7 +98,9 @@ extension StateStore {
         try environment.read { txn in
             var keys: [InvocationKey] = []
             var start = Start<[UInt8]>.edge
-            while case let first = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn), let name = first.first?.function {
+            while case let first = try waitingKeysOfNextFunction(account, from: start, limit: limit, in: txn),
+                let name = first.first?.function
+            {
                 if functions?.contains(name) ?? true { keys += first }
                 start = .after(InvocationKey(account: account, function: name, number: .max).waitingRowKey.array)
             }
@@ -100,7 +114,8 @@ extension StateStore {
         var keys: [InvocationKey] = []
         let prefix = InvocationKey.prefix(account, isClaimed: false)
         try tables.invocations.raw.forEach(prefix: prefix.span.bytes, from: start, in: txn) { row, _ in
-            let key = try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) { reader throws(DecodingFailure) in
+            let key = try ByteReader.decode(row.extracting(droppingFirst: prefix.count)) {
+                reader throws(DecodingFailure) in
                 InvocationKey(account: account, function: try reader.functionNameOrARN(), number: try reader.number())
             }
             guard keys.count < limit, key.function == (keys.first ?? key).function else { return .stop }
@@ -122,7 +137,9 @@ extension StateStore {
 
     func invocation(_ key: InvocationKey, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
         if let waiting = try invocation(row: key.waitingRowKey, in: txn) { return waiting }
-        return try invocation(row: InvocationKey.claimedRowKey(key.account, key.number), in: txn).flatMap { $0.key == key ? $0 : nil }
+        return try invocation(row: InvocationKey.claimedRowKey(key.account, key.number), in: txn).flatMap {
+            $0.key == key ? $0 : nil
+        }
     }
 
     private func invocation(row: ShortBytes, in txn: borrowing some Transaction & ~Copyable) throws -> Invocation? {
@@ -130,6 +147,8 @@ extension StateStore {
     }
 
     func invocation(in row: [UInt8]) throws -> Invocation {
-        try decode(tables.invocations) { try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() } }
+        try decode(tables.invocations) {
+            try ByteReader.decode(row.span.bytes) { reader throws(DecodingFailure) in try reader.invocation() }
+        }
     }
 }

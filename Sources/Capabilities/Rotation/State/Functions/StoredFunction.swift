@@ -8,13 +8,15 @@ package struct FunctionKey: Equatable, Sendable {
     package var account: AccountID
     package var name: String
 
-    package init(account: AccountID, name: String) { 
-    self.account = account
-    self.name = name }
+    package init(account: AccountID, name: String) {
+        self.account = account
+        self.name = name
+    }
 
     /// Extracts NAME, the seventh field of `arn:aws:lambda:REGION:ACCOUNT:function:NAME`.
     static func name(in arn: String) -> String {
-        arn.utf8.split(separator: UInt8(ascii: ":")).dropFirst(6).first.map { String(decoding: $0, as: UTF8.self) } ?? ""
+        arn.utf8.split(separator: UInt8(ascii: ":")).dropFirst(6).first.map { String(decoding: $0, as: UTF8.self) }
+            ?? ""
     }
 
     var rowKey: ShortBytes { StateKeys.identity(account: account, Array(name.utf8)) }
@@ -37,7 +39,8 @@ package struct CodeID: Equatable, Sendable {
 
 extension CodeID {
     package init(partCount: UInt16, at now: Timestamp) {
-        self.init(deadline: now.adding(milliseconds: 3_600_000), nonce: SecureRandom.identifier().low, partCount: partCount)
+        self.init(
+            deadline: now.adding(milliseconds: 3_600_000), nonce: SecureRandom.identifier().low, partCount: partCount)
     }
 }
 
@@ -50,10 +53,11 @@ package struct StoredFunction: Equatable, Sendable {
     package var code: CodeID?
     package var content: [UInt8]
 
-    package init(revision: VersionID, code: CodeID?, content: [UInt8]) { 
-    self.revision = revision
-    self.code = code
-    self.content = content }
+    package init(revision: VersionID, code: CodeID?, content: [UInt8]) {
+        self.revision = revision
+        self.code = code
+        self.content = content
+    }
 }
 
 /// A change to the functions of the mutation's account, or to their invocations.

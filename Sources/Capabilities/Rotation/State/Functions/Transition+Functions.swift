@@ -13,11 +13,17 @@ extension Transition {
         case .dropUpload(let id):
             let alarm = Alarm.upload(id, of: mutation.account).key(at: id.deadline)
             if try tables.alarms.raw.contains(alarm.span.bytes, in: txn) { try remove(id, in: &txn) }
-        case .put(let name, let known, let function): try put(function, as: FunctionKey(account: mutation.account, name: name), known, in: &txn)
+        case .put(let name, let known, let function):
+            try put(function, as: FunctionKey(account: mutation.account, name: name), known, in: &txn)
         case .invoke(let function, let number, let payload, let isAwaited):
-            guard try store.hasRoomForInvocation(in: mutation.account, txn) else { throw StoreFailure.rotation(.tooManyInvocations) }
+            guard try store.hasRoomForInvocation(in: mutation.account, txn) else {
+                throw StoreFailure.rotation(.tooManyInvocations)
+            }
             let key = InvocationKey(account: mutation.account, function: function, number: number)
-            try add(Invocation(key: key, purpose: .call(payload: payload, isAwaited: isAwaited), deadline: invocationWaitDeadline), in: &txn)
+            try add(
+                Invocation(
+                    key: key, purpose: .call(payload: payload, isAwaited: isAwaited), deadline: invocationWaitDeadline),
+                in: &txn)
         case .claim(let key, let claim, let deadline):
             guard let waiting = try store.invocation(key, in: txn), waiting.claim == nil else { break }
             try remove(waiting, in: &txn)
@@ -27,9 +33,12 @@ extension Transition {
             if case .answer = invocation.purpose { break }
             try end(invocation, with: result, in: &txn)
         case .expire(let key):
-            guard let invocation = try store.invocation(key, in: txn), let deadline = invocation.deadline, deadline <= mutation.at else { break }
+            guard let invocation = try store.invocation(key, in: txn), let deadline = invocation.deadline,
+                deadline <= mutation.at
+            else { break }
             try end(invocation, with: nil, in: &txn)
-        case .forget(let key): if let invocation = try store.invocation(key, in: txn) { try remove(invocation, in: &txn) }
+        case .forget(let key):
+            if let invocation = try store.invocation(key, in: txn) { try remove(invocation, in: &txn) }
         case .resumeAll: try endRestorePause(in: &txn)
         }
         return .done
@@ -37,12 +46,16 @@ extension Transition {
 
     // MARK: Functions
 
-    private mutating func put(_ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction) throws {
+    private mutating func put(
+        _ function: StoredFunction?, as key: FunctionKey, _ expectedRevision: VersionID?, in txn: inout WriteTransaction
+    ) throws {
         let old = try store.function(key, in: txn)
         guard old?.revision == expectedRevision else { throw StoreFailure.rotation(.functionChanged) }
         if let id = function?.code, id != old?.code {
             for part in 0..<id.partCount {
-                guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else { throw StoreFailure.rotation(.codeIncomplete) }
+                guard try tables.code.raw.contains(id.rowKey(part: part).span.bytes, in: txn) else {
+                    throw StoreFailure.rotation(.codeIncomplete)
+                }
             }
             try moveAlarm(.upload(id, of: key.account), from: id.deadline, to: nil, in: &txn)
         }
@@ -77,14 +90,23 @@ extension Transition {
     }
 
     /// - Parameter result: Nil if the invocation has timed out.
-    private mutating func end(_ invocation: Invocation, with result: InvocationResult?, in txn: inout WriteTransaction) throws {
+    private mutating func end(_ invocation: Invocation, with result: InvocationResult?, in txn: inout WriteTransaction)
+        throws
+    {
         try remove(invocation, in: &txn)
         switch (invocation.purpose, result) {
         case (.step(_, let secret, _, _), _):
-            let timeoutMessage = invocation.claim.map { "The runner '\($0.runner)' has not reported in time." } ?? "No runner has fetched the step."
-            try endStep(of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage), in: &txn)
+            let timeoutMessage =
+                invocation.claim.map { "The runner '\($0.runner)' has not reported in time." }
+                ?? "No runner has fetched the step."
+            try endStep(
+                of: secret, invocation.key, with: result ?? InvocationResult(isError: true, text: timeoutMessage),
+                in: &txn)
         case (.call(_, isAwaited: true), let result?):
-            try add(Invocation(key: invocation.key, purpose: .answer(result), deadline: invocationWaitDeadline, claim: invocation.claim), in: &txn)
+            try add(
+                Invocation(
+                    key: invocation.key, purpose: .answer(result), deadline: invocationWaitDeadline,
+                    claim: invocation.claim), in: &txn)
         case (.call, _), (.answer, _): break
         }
     }

@@ -23,7 +23,9 @@ extension Outcome {
     }
 
     /// Nil if the outcome is not a ``SecretAnswer``.
-    package var secretAnswer: SecretAnswer? { if case .answer(let answer) = self { answer as? SecretAnswer } else { nil } }
+    package var secretAnswer: SecretAnswer? {
+        if case .answer(let answer) = self { answer as? SecretAnswer } else { nil }
+    }
 }
 
 extension SecretAnswer: StateAnswer {
@@ -38,7 +40,10 @@ extension SecretAnswer: StateAnswer {
     package init(tag: Int, from reader: inout ByteReader) throws(DecodingFailure) {
         switch Tag(rawValue: UInt8(tag)) {
         case .secret: self = .secret(try reader.arn())
-        case .version: self = .version(try reader.arn(), try reader.versionID(), stages: try reader.labels(max: StateLimits.totalLabelsPerSecretMax))
+        case .version:
+            self = .version(
+                try reader.arn(), try reader.versionID(),
+                stages: try reader.labels(max: StateLimits.totalLabelsPerSecretMax))
         case .deletion: self = .deletion(try reader.arn(), deletionDate: try reader.timestamp())
         case nil: throw .unknownValue
         }

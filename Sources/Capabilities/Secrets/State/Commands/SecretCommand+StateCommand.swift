@@ -7,7 +7,8 @@ package import State
 extension SecretCommand: StateCommand {
     package var level: FeatureLevel {
         switch self {
-        case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource,
+        case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
+            .tagResource, .untagResource,
             .putResourcePolicy, .deleteResourcePolicy, .recordAccess, .purgeDeletedSecret:
             newVersion?.level ?? .v0_1
         case .changeSecretKey: max(newVersion?.level ?? .v0_1, .v0_6)
@@ -17,7 +18,9 @@ extension SecretCommand: StateCommand {
     package func effects(in schema: Schema) -> CommandEffects {
         let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {
-            case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .purgeDeletedSecret: (.unchanged, .whenDue)
+            case .createSecret, .putSecretValue, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
+                .purgeDeletedSecret:
+                (.unchanged, .whenDue)
             case .updateSecret(let change): (change.type == nil ? .unchanged : .ofResource, .whenDue)
             case .tagResource, .untagResource: (.ofResource, .whenDue)
             case .putResourcePolicy, .deleteResourcePolicy: (.resourcePolicy, .whenDue)
@@ -32,7 +35,8 @@ extension SecretCommand: StateCommand {
     package var revocation: Revocation? {
         switch self {
         case .putResourcePolicy, .deleteResourcePolicy, .tagResource, .untagResource: .policy
-        case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret, .recordAccess,
+        case .createSecret, .putSecretValue, .updateSecret, .updateSecretVersionStage, .deleteSecret, .restoreSecret,
+            .recordAccess,
             .purgeDeletedSecret, .changeSecretKey:
             nil
         }
@@ -53,15 +57,21 @@ extension SecretCommand: StateCommand {
         return try transition.protection(ofSecret: secret, in: txn)
     }
 
-    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome { try transition.execute(self, in: &txn) }
+    package func apply(in transition: inout Transition, _ txn: inout WriteTransaction) throws -> Outcome {
+        try transition.execute(self, in: &txn)
+    }
     package func recordSystemEvents(of outcome: Outcome, in transition: inout Transition) {}
 
     package func addAuditFields(_ outcome: Outcome, in fields: inout AuditFields) {
         guard let answer = outcome.secretAnswer else { return }
         fields.add(answer, writing: newVersion)
         guard case .secret(let arn) = answer else { return }
-        if case .updateSecretVersionStage(let move) = self, let version = move.moveTo { fields.add(version, [move.stage]) }
-        if case .changeSecretKey(let change) = self { fields.add(key: change.rewrappedKeys.first?.keyReference, of: arn) }
+        if case .updateSecretVersionStage(let move) = self, let version = move.moveTo {
+            fields.add(version, [move.stage])
+        }
+        if case .changeSecretKey(let change) = self {
+            fields.add(key: change.rewrappedKeys.first?.keyReference, of: arn)
+        }
     }
 
     /// The secret that the command changes; nil for `recordAccess`.
@@ -72,7 +82,8 @@ extension SecretCommand: StateCommand {
         case .updateSecret(let command): command.secret.name
         case .changeSecretKey(let command): command.update.secret.name
         case .updateSecretVersionStage(let command): command.secret.name
-        case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _), .untagResource(let secret, _),
+        case .deleteSecret(let secret, _), .restoreSecret(let secret), .tagResource(let secret, _),
+            .untagResource(let secret, _),
             .putResourcePolicy(let secret, _), .deleteResourcePolicy(let secret), .purgeDeletedSecret(let secret):
             secret.name
         case .recordAccess: nil
@@ -86,7 +97,8 @@ extension SecretCommand: StateCommand {
         case .putSecretValue(let command): command.version
         case .updateSecret(let command): command.version
         case .changeSecretKey(let command): command.update.version
-        case .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource, .putResourcePolicy, .deleteResourcePolicy,
+        case .updateSecretVersionStage, .deleteSecret, .restoreSecret, .tagResource, .untagResource, .putResourcePolicy,
+            .deleteResourcePolicy,
             .recordAccess, .purgeDeletedSecret:
             nil
         }
@@ -108,7 +120,8 @@ extension Transition {
         case .putSecretValue(let command): try putSecretValue(command, in: &txn)
         case .updateSecret(let command): try updateSecret(command, in: &txn)
         case .updateSecretVersionStage(let command): try updateSecretVersionStage(command, in: &txn)
-        case .deleteSecret(let secret, .afterWindow(let days)): try scheduleDeletion(of: secret, days: Int(days), in: &txn)
+        case .deleteSecret(let secret, .afterWindow(let days)):
+            try scheduleDeletion(of: secret, days: Int(days), in: &txn)
         case .deleteSecret(let secret, .immediately): try deleteImmediately(secret, in: &txn)
         case .restoreSecret(let secret): try restoreSecret(secret, in: &txn)
         case .tagResource(let secret, let tags): try tagResource(secret, tags, in: &txn)

@@ -24,17 +24,39 @@ package enum SecretCommand: Equatable, Sendable {
 }
 
 extension Command {
-    package static func createSecret(_ command: CreateSecret) -> Command { Command(SecretCommand.createSecret(command)) }
-    package static func putSecretValue(_ command: PutSecretValue) -> Command { Command(SecretCommand.putSecretValue(command)) }
-    package static func updateSecret(_ command: UpdateSecret) -> Command { Command(SecretCommand.updateSecret(command)) }
-    package static func changeSecretKey(_ command: ChangeSecretKey) -> Command { Command(SecretCommand.changeSecretKey(command)) }
-    package static func restoreSecret(_ secret: SecretReference) -> Command { Command(SecretCommand.restoreSecret(secret)) }
-    static func purgeDeletedSecret(_ secret: SecretReference) -> Command { Command(SecretCommand.purgeDeletedSecret(secret)) }
-    package static func deleteSecret(_ secret: SecretReference, _ mode: DeletionMode) -> Command { Command(SecretCommand.deleteSecret(secret, mode)) }
-    package static func tagResource(_ secret: SecretReference, _ tags: [Tag]) -> Command { Command(SecretCommand.tagResource(secret, tags)) }
-    package static func untagResource(_ secret: SecretReference, _ keys: [TagKey]) -> Command { Command(SecretCommand.untagResource(secret, keys)) }
-    package static func deleteResourcePolicy(_ secret: SecretReference) -> Command { Command(SecretCommand.deleteResourcePolicy(secret)) }
-    package static func recordAccess(_ marks: [AccessMark], day: UTCDay) -> Command { Command(SecretCommand.recordAccess(marks, day: day)) }
+    package static func createSecret(_ command: CreateSecret) -> Command {
+        Command(SecretCommand.createSecret(command))
+    }
+    package static func putSecretValue(_ command: PutSecretValue) -> Command {
+        Command(SecretCommand.putSecretValue(command))
+    }
+    package static func updateSecret(_ command: UpdateSecret) -> Command {
+        Command(SecretCommand.updateSecret(command))
+    }
+    package static func changeSecretKey(_ command: ChangeSecretKey) -> Command {
+        Command(SecretCommand.changeSecretKey(command))
+    }
+    package static func restoreSecret(_ secret: SecretReference) -> Command {
+        Command(SecretCommand.restoreSecret(secret))
+    }
+    static func purgeDeletedSecret(_ secret: SecretReference) -> Command {
+        Command(SecretCommand.purgeDeletedSecret(secret))
+    }
+    package static func deleteSecret(_ secret: SecretReference, _ mode: DeletionMode) -> Command {
+        Command(SecretCommand.deleteSecret(secret, mode))
+    }
+    package static func tagResource(_ secret: SecretReference, _ tags: [Tag]) -> Command {
+        Command(SecretCommand.tagResource(secret, tags))
+    }
+    package static func untagResource(_ secret: SecretReference, _ keys: [TagKey]) -> Command {
+        Command(SecretCommand.untagResource(secret, keys))
+    }
+    package static func deleteResourcePolicy(_ secret: SecretReference) -> Command {
+        Command(SecretCommand.deleteResourcePolicy(secret))
+    }
+    package static func recordAccess(_ marks: [AccessMark], day: UTCDay) -> Command {
+        Command(SecretCommand.recordAccess(marks, day: day))
+    }
 
     package static func putResourcePolicy(_ secret: SecretReference, policy: String) -> Command {
         Command(SecretCommand.putResourcePolicy(secret, policy: policy))

@@ -54,7 +54,9 @@ package enum SecretFailure: Hashable, Sendable {
 extension StoreFailure {
     package static var secretNotFound: StoreFailure { .refusal(SecretFailure.secretNotFound) }
     static var secretMarkedForDeletion: StoreFailure { .refusal(SecretFailure.secretMarkedForDeletion) }
-    static var secretAlreadyScheduledForDeletion: StoreFailure { .refusal(SecretFailure.secretAlreadyScheduledForDeletion) }
+    static var secretAlreadyScheduledForDeletion: StoreFailure {
+        .refusal(SecretFailure.secretAlreadyScheduledForDeletion)
+    }
     package static var nameScheduledForDeletion: StoreFailure { .refusal(SecretFailure.nameScheduledForDeletion) }
     static var labelNotOnVersion: StoreFailure { .refusal(SecretFailure.labelNotOnVersion) }
     static var currentLabelNotRemovable: StoreFailure { .refusal(SecretFailure.currentLabelNotRemovable) }
@@ -62,10 +64,16 @@ extension StoreFailure {
     static var tooManyVersions: StoreFailure { .refusal(SecretFailure.tooManyVersions) }
     static var tooManyLabels: StoreFailure { .refusal(SecretFailure.tooManyLabels) }
     package static var tooManyTags: StoreFailure { .refusal(SecretFailure.tooManyTags) }
-    package static func labelNotFound(_ label: StagingLabel) -> StoreFailure { .refusal(SecretFailure.labelNotFound(label)) }
+    package static func labelNotFound(_ label: StagingLabel) -> StoreFailure {
+        .refusal(SecretFailure.labelNotFound(label))
+    }
     static func versionNotFound(_ id: VersionID) -> StoreFailure { .refusal(SecretFailure.versionNotFound(id)) }
-    package static func secretAlreadyExists(_ name: SecretName) -> StoreFailure { .refusal(SecretFailure.secretAlreadyExists(name)) }
-    static func tokenAlreadyUsed(_ id: VersionID, _ arn: SecretARN) -> StoreFailure { .refusal(SecretFailure.tokenAlreadyUsed(id, arn)) }
+    package static func secretAlreadyExists(_ name: SecretName) -> StoreFailure {
+        .refusal(SecretFailure.secretAlreadyExists(name))
+    }
+    static func tokenAlreadyUsed(_ id: VersionID, _ arn: SecretARN) -> StoreFailure {
+        .refusal(SecretFailure.tokenAlreadyUsed(id, arn))
+    }
 
     static func removeFromVersionRequired(_ label: StagingLabel, holder: VersionID) -> StoreFailure {
         .refusal(SecretFailure.removeFromVersionRequired(label, holder: holder))
@@ -122,7 +130,8 @@ extension SecretFailure: StateRefusal {
         case .removeFromVersionRequired(let label, let holder), .labelOnOtherVersion(let label, let holder):
             bytes.write(label)
             bytes.write(holder)
-        case .secretNotFound, .secretMarkedForDeletion, .secretAlreadyScheduledForDeletion, .nameScheduledForDeletion, .labelNotOnVersion,
+        case .secretNotFound, .secretMarkedForDeletion, .secretAlreadyScheduledForDeletion, .nameScheduledForDeletion,
+            .labelNotOnVersion,
             .currentLabelNotRemovable, .labelMoveWithoutVersion, .tooManyVersions, .tooManyLabels, .tooManyTags:
             break
         }

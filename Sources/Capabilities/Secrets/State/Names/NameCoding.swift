@@ -19,7 +19,10 @@ extension ByteWriter {
 extension ByteReader {
     /// - Parameter known: The expected name. If it matches, its string is reused to avoid an allocation.
     package mutating func name(expecting known: SecretName? = nil) throws(DecodingFailure) -> SecretName {
-        let text = if let known { try text(max: StateLimits.nameBytesMax, expecting: known.rawValue) } else { try text(max: StateLimits.nameBytesMax) }
+        let text =
+            if let known { try text(max: StateLimits.nameBytesMax, expecting: known.rawValue) } else {
+                try text(max: StateLimits.nameBytesMax)
+            }
         guard let name = SecretName(text) else { throw .malformedText }
         return name
     }
@@ -29,7 +32,9 @@ extension ByteReader {
         return suffix
     }
 
-    mutating func label() throws(DecodingFailure) -> StagingLabel { StagingLabel(try text(max: StateLimits.labelBytesMax)) }
+    mutating func label() throws(DecodingFailure) -> StagingLabel {
+        StagingLabel(try text(max: StateLimits.labelBytesMax))
+    }
 
     package mutating func labels(max: Int) throws(DecodingFailure) -> [StagingLabel] {
         var ahead = self
@@ -45,7 +50,8 @@ extension ByteReader {
     }
 
     package mutating func arn() throws(DecodingFailure) -> SecretARN {
-        let scope = ARNScope(partition: try text(max: StateLimits.regionBytesMax), region: try text(max: StateLimits.regionBytesMax))
+        let scope = ARNScope(
+            partition: try text(max: StateLimits.regionBytesMax), region: try text(max: StateLimits.regionBytesMax))
         return scope.arn(account: try account(), try reference())
     }
 }

@@ -8,13 +8,16 @@ package struct SecretName: ByteExactText {
     /// - Parameter text: 1 to 512 of the characters that AWS names in "Invalid name. Must be a valid name containing
     ///   alphanumeric characters, or any of the following: -/_+=.@!"; nil for anything else.
     package init?(_ text: String) {
-        guard (1...StateLimits.nameBytesMax).contains(text.utf8.count), text.utf8.allSatisfy(Self.isAllowed) else { return nil }
+        guard (1...StateLimits.nameBytesMax).contains(text.utf8.count), text.utf8.allSatisfy(Self.isAllowed) else {
+            return nil
+        }
         rawValue = text
     }
 
     private static func isAllowed(_ byte: UInt8) -> Bool {
         switch byte {
-        case UInt8(ascii: "-"), UInt8(ascii: "/"), UInt8(ascii: "_"), UInt8(ascii: "+"), UInt8(ascii: "="), UInt8(ascii: "."),
+        case UInt8(ascii: "-"), UInt8(ascii: "/"), UInt8(ascii: "_"), UInt8(ascii: "+"), UInt8(ascii: "="),
+            UInt8(ascii: "."),
             UInt8(ascii: "@"), UInt8(ascii: "!"):
             true
         default: byte.isASCIIAlphanumeric

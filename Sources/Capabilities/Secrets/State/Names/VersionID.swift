@@ -36,7 +36,8 @@ package struct VersionID: ByteExactText {
                 text.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "-"))
                 for group in 0..<8 {
                     let bits = UInt16(truncatingIfNeeded: (group < 4 ? high : low) >> (48 - 16 * (group % 4)))
-                    text.storeBytes(of: Self.digits(bits).bigEndian, toByteOffset: Self.offset(ofGroup: group), as: UInt32.self)
+                    text.storeBytes(
+                        of: Self.digits(bits).bigEndian, toByteOffset: Self.offset(ofGroup: group), as: UInt32.self)
                 }
                 return body(UnsafeRawBufferPointer(text).bytes)
             }
@@ -58,10 +59,15 @@ package struct VersionID: ByteExactText {
         guard text.count == 36, [8, 13, 18, 23].allSatisfy({ text[$0] == UInt8(ascii: "-") }) else { return nil }
         var words: (high: UInt64, low: UInt64) = (0, 0)
         for group in 0..<8 {
-            let digits = UInt32(bigEndian: text.loadUnaligned(fromByteOffset: Self.offset(ofGroup: group), as: UInt32.self))
+            let digits = UInt32(
+                bigEndian: text.loadUnaligned(fromByteOffset: Self.offset(ofGroup: group), as: UInt32.self))
             let bits = Self.bits(digits)
             guard Self.digits(bits) == digits else { return nil }
-            if group < 4 { words.high = words.high << 16 | UInt64(bits) } else { words.low = words.low << 16 | UInt64(bits) }
+            if group < 4 {
+                words.high = words.high << 16 | UInt64(bits)
+            } else {
+                words.low = words.low << 16 | UInt64(bits)
+            }
         }
         content = .uuid(words.high, words.low)
     }

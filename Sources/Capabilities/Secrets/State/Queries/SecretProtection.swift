@@ -14,7 +14,9 @@ package struct SecretProtection: Equatable, Sendable {
     package var policy: String?
     package var rotationFunction: String?
 
-    package init(arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?) {
+    package init(
+        arn: SecretARN, primaryRegion: String, type: String?, tags: [Tag], policy: String?, rotationFunction: String?
+    ) {
         self.arn = arn
         self.primaryRegion = primaryRegion
         self.type = type
@@ -44,23 +46,30 @@ extension StateStore {
     package func protection(of address: SecretAddress) throws -> SecretProtection? {
         try environment.read { txn in
             let found = try record(address.key, in: txn)
-            guard let read = try found ?? firstSecretRow(in: txn).flatMap({ try record(row: $0, in: txn) }) else { return nil }
+            guard let read = try found ?? firstSecretRow(in: txn).flatMap({ try record(row: $0, in: txn) }) else {
+                return nil
+            }
             let protection = try protection(of: read, in: txn)
             return found != nil && (address.suffix == nil || address.suffix == read.suffix) ? protection : nil
         }
     }
 
-    package func protection(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> SecretProtection {
+    package func protection(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretProtection
+    {
         let policy = try open(tables.policies, key: StateKeys.number(record.number).span.bytes, in: txn)
         var protection = SecretProtection(
-            arn: arn(of: record), primaryRegion: try primaryRegion(of: record, in: txn) ?? scope.region, type: record.type, tags: record.tags ?? [],
+            arn: arn(of: record), primaryRegion: try primaryRegion(of: record, in: txn) ?? scope.region,
+            type: record.type, tags: record.tags ?? [],
             policy: policy.map { String(decoding: $0, as: UTF8.self) }, rotationFunction: nil)
         for observer in secretObservers { try observer.addPolicyAttributes(&protection, of: record, in: self, txn) }
         return protection
     }
 
     /// The secret's primary region, if that is not this region.
-    package func primaryRegion(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws -> String? {
+    package func primaryRegion(of record: SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws
+        -> String?
+    {
         for observer in secretObservers {
             if let region = try observer.primaryRegion(of: record, in: self, txn) { return region }
         }
@@ -83,9 +92,12 @@ extension StateStore {
 }
 
 extension Transition {
-    /// Implements ``StateCommand/resourceFingerprint(in:_:)`` for commands that change a secret of the mutation's account.
+    /// Implements ``StateCommand/resourceFingerprint(in:_:)`` for commands that change a secret of the mutation's
+    /// account.
     package func protection(ofSecret name: SecretName?, in txn: borrowing WriteTransaction) throws -> Digest? {
-        guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else { return nil }
+        guard let name, let record = try store.record(SecretKey(account: mutation.account, name: name), in: txn) else {
+            return nil
+        }
         return try store.protection(of: record, in: txn).fingerprint
     }
 }

@@ -32,9 +32,12 @@ extension StateStore {
     /// Returns the value of a version for the server's own use, without authorization.
     ///
     /// - Returns: The value or a failure. The checks run in this order: the secret's existence, its state, the version.
-    package func value(at address: SecretAddress, _ selector: VersionSelector) throws -> Result<StoredValue, StoreFailure> {
+    package func value(at address: SecretAddress, _ selector: VersionSelector) throws -> Result<
+        StoredValue, StoreFailure
+    > {
         try withValue(
-            at: address, selector, isForOwner: true, if: { _ in true }, then: { StoredValue(version: $0, value: EncryptedValue(copying: $1)) })
+            at: address, selector, isForOwner: true, if: { _ in true },
+            then: { StoredValue(version: $0, value: EncryptedValue(copying: $1)) })
     }
 
     /// Reads the value of a version for a client, as GetSecretValue does. The secret's row is decrypted once, for both
@@ -46,22 +49,33 @@ extension StateStore {
     ///   reported as not found.
     /// - Parameter body: Receives the value in place in the snapshot, without a copy.
     func withValue<Output>(
-        at address: SecretAddress, _ selector: VersionSelector, isForOwner: Bool, if isAllowed: (SecretProtection?) -> Bool,
+        at address: SecretAddress, _ selector: VersionSelector, isForOwner: Bool,
+        if isAllowed: (SecretProtection?) -> Bool,
         then body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {
         try environment.read { txn in
-            guard let found = try selection(row: StateKeys.secret(address.key).span.bytes, selector, expecting: address.key.name, in: txn) else {
-                let other = try firstSecretRow(in: txn).flatMap { try selection(row: $0.span.bytes, selector, expecting: nil, in: txn) }
+            guard
+                let found = try selection(
+                    row: StateKeys.secret(address.key).span.bytes, selector, expecting: address.key.name, in: txn)
+            else {
+                let other = try firstSecretRow(in: txn).flatMap {
+                    try selection(row: $0.span.bytes, selector, expecting: nil, in: txn)
+                }
                 if let other { _ = try self.protection(of: other.head, in: txn) }
                 _ = isAllowed(nil)
                 return .failure(.secretNotFound)
             }
-            let isRequestedSecret = found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
-            if isRequestedSecret, isForOwner, try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn) {
+            let isRequestedSecret =
+                found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
+            if isRequestedSecret, isForOwner,
+                try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn)
+            {
                 return try withValue(of: found, selector, in: txn, body)
             }
             let protection = try self.protection(of: found.head, in: txn)
-            guard isAllowed(isRequestedSecret ? protection : nil), isRequestedSecret else { return .failure(.secretNotFound) }
+            guard isAllowed(isRequestedSecret ? protection : nil), isRequestedSecret else {
+                return .failure(.secretNotFound)
+            }
             return try withValue(of: found, selector, in: txn, body)
         }
     }
@@ -79,7 +93,8 @@ extension StateStore {
     }
 
     private func withValue<Output>(
-        of selection: VersionSelection, _ selector: VersionSelector, in txn: borrowing ReadTransaction, _ body: (StoredVersion, LentValue) -> Output
+        of selection: VersionSelection, _ selector: VersionSelector, in txn: borrowing ReadTransaction,
+        _ body: (StoredVersion, LentValue) -> Output
     ) throws -> Result<Output, StoreFailure> {
         let head = selection.head
         let table = tables.values
@@ -94,7 +109,8 @@ extension StateStore {
         return try decode(table) {
             try ValueRow.withValue(in: row) { value in
                 let stored = StoredVersion(
-                    arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt, kind: version.kind,
+                    arn: arn(of: head), versionID: version.id, labels: version.labels, createdAt: version.createdAt,
+                    kind: version.kind,
                     kmsKeyID: head.kmsKeyID, hasOwnKey: head.hasOwnKey, keyReference: value.keyReference,
                     secretLastAccessedDay: head.lastAccessedDay, versionLastAccessedDay: version.lastAccessedDay)
                 return .success(body(stored, value))
@@ -102,7 +118,9 @@ extension StateStore {
         }
     }
 
-    private func deprecatedVersion(_ id: VersionID?, of head: SecretRecord, in txn: borrowing ReadTransaction) throws -> SecretVersion? {
+    private func deprecatedVersion(_ id: VersionID?, of head: SecretRecord, in txn: borrowing ReadTransaction) throws
+        -> SecretVersion?
+    {
         guard let id else { return nil }
         var record = head
         try load(id, into: &record, in: txn)

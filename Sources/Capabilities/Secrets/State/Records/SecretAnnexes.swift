@@ -25,7 +25,9 @@ package struct SecretAnnexes: Equatable, Sendable {
         }
     }
 
-    package static func == (a: SecretAnnexes, b: SecretAnnexes) -> Bool { a.all.count == b.all.count && a.all.allSatisfy { b.has($0) } }
+    package static func == (a: SecretAnnexes, b: SecretAnnexes) -> Bool {
+        a.all.count == b.all.count && a.all.allSatisfy { b.has($0) }
+    }
 
     private func has<Annex: SecretAnnex>(_ annex: Annex) -> Bool { self[Annex.self] == annex }
 }

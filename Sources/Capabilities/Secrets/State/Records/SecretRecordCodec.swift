@@ -61,7 +61,9 @@ extension SecretRecord {
     private func encode(_ deprecated: [DeprecatedVersion], to writer: inout some ByteWriter) {
         let loaded = versions.filter { !$0.isLabelled }.map { DeprecatedVersion($0) }
         var previous: DeprecatedVersion?
-        writer.write(list: loaded.isEmpty ? deprecated : (deprecated + loaded).sorted { $0.valueNumber < $1.valueNumber }) {
+        writer.write(
+            list: loaded.isEmpty ? deprecated : (deprecated + loaded).sorted { $0.valueNumber < $1.valueNumber }
+        ) {
             $1.encode(to: &$0, after: previous)
             previous = $1
         }
@@ -75,14 +77,17 @@ extension SecretRecord {
             record.description = try reader.optionalText(max: StateLimits.descriptionBytesMax)
             record.type = try reader.optionalText(max: StateLimits.typeBytesMax)
             record.tags = try reader.optional { reader throws(DecodingFailure) in
-                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag() }
+                try reader.list(max: StateLimits.tagsPerSecretMax) { reader throws(DecodingFailure) in try reader.tag()
+                }
             }
             let count = try reader.count(max: StateLimits.totalLabelsPerSecretMax)
             // Leaves room for the one version that most changes add.
             record.versions.reserveCapacity(count + 1)
             for _ in 0..<count {
                 record.versions.append(
-                    try reader.sized(max: SecretVersion.encodedBytesMax) { reader throws(DecodingFailure) in try reader.labelledVersion() })
+                    try reader.sized(max: SecretVersion.encodedBytesMax) { reader throws(DecodingFailure) in
+                        try reader.labelledVersion()
+                    })
             }
             try reader.unlabelledVersions(of: &record)
             return record
@@ -101,7 +106,8 @@ extension SecretRecord {
 extension SecretVersion {
     /// Longest encoding: id, all labels, a KMS key id, the author, and less than a hundred bytes of fixed width.
     static let encodedBytesMax =
-        StateLimits.versionIDBytesMax + StateLimits.totalLabelsPerSecretMax * (StateLimits.labelBytesMax + 2) + StateLimits.kmsKeyIDBytesMax + StateLimits.authorBytesMax
+        StateLimits.versionIDBytesMax + StateLimits.totalLabelsPerSecretMax * (StateLimits.labelBytesMax + 2)
+        + StateLimits.kmsKeyIDBytesMax + StateLimits.authorBytesMax
         + 128
 
     func encode(to writer: inout some ByteWriter) {
@@ -124,7 +130,9 @@ extension ByteReader {
         let changeIndex: UInt64 = first == format ? 0 : try number()
         // Rejects non-canonical encodings, so that each record has exactly one.
         guard first == format || changeIndex != 0 else { throw .unknownValue }
-        guard format == SecretRecord.format || format == SecretRecord.formatWithInlineVersions else { throw .unknownValue }
+        guard format == SecretRecord.format || format == SecretRecord.formatWithInlineVersions else {
+            throw .unknownValue
+        }
         let number: UInt64 = try number()
         let account = try account()
         let name = try name(expecting: known)
@@ -171,8 +179,10 @@ extension ByteReader {
         let lastAccessedDay = try optional { reader throws(DecodingFailure) in try reader.day() }
         let (kind, expiry, author) = try kindExpiryAndAuthor()
         return SecretVersion(
-            id: id, createdAt: createdAt, lastAccessedDay: lastAccessedDay, labels: labels, kind: kind, fingerprint: try digest(),
-            valueNumber: try number(), kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), expiry: expiry, author: author)
+            id: id, createdAt: createdAt, lastAccessedDay: lastAccessedDay, labels: labels, kind: kind,
+            fingerprint: try digest(),
+            valueNumber: try number(), kmsKeyID: try optionalText(max: StateLimits.kmsKeyIDBytesMax), expiry: expiry,
+            author: author)
     }
 }
 
@@ -201,7 +211,9 @@ extension DeprecatedVersion {
 }
 
 extension ByteReader {
-    fileprivate mutating func deprecatedVersion(after previous: DeprecatedVersion?) throws(DecodingFailure) -> DeprecatedVersion {
+    fileprivate mutating func deprecatedVersion(after previous: DeprecatedVersion?) throws(DecodingFailure)
+        -> DeprecatedVersion
+    {
         var version = DeprecatedVersion(
             mark: try number(), check: try number(), valueNumber: try number(), createdAt: try timestamp(),
             lastAccessedDay: try optional { reader throws(DecodingFailure) in try reader.day() }, kmsKeyID: nil)

@@ -12,7 +12,9 @@ extension StateKeys {
     /// How many leading bytes of a hashed name its key keeps.
     static let hashedNamePrefixByteCount = nameBytesMax - Digest.byteCount - 1
 
-    static func isHashed(name key: UnsafeRawBufferPointer) -> Bool { key.count == nameBytesMax && key[hashedNamePrefixByteCount] == hashMarker }
+    static func isHashed(name key: UnsafeRawBufferPointer) -> Bool {
+        key.count == nameBytesMax && key[hashedNamePrefixByteCount] == hashMarker
+    }
 
     /// The account, then the name, so that a scan over an account is in name order.
     static func secret(_ key: SecretKey) -> ShortBytes {
@@ -122,7 +124,9 @@ enum ListKey {
     }
 
     /// The name in a row's value, in the form used in keys: a long name is hashed.
-    static func name(inValue value: RawSpan) -> [UInt8] { value.withUnsafeBytes { Array($0.dropFirst(1 + MemoryLayout<UInt64>.size)) } }
+    static func name(inValue value: RawSpan) -> [UInt8] {
+        value.withUnsafeBytes { Array($0.dropFirst(1 + MemoryLayout<UInt64>.size)) }
+    }
 
     /// Returns whether the secret is scheduled for deletion, and its key; nil if the bytes are malformed.
     static func decode(value: RawSpan) -> (isScheduled: Bool, secret: [UInt8])? {

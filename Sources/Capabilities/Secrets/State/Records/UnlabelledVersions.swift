@@ -87,7 +87,9 @@ package struct VersionIndex: Equatable, Sendable {
             while !reader.isAtEnd { entries.append(try reader.versionIndexEntry(after: &last)) }
             return entries
         }
-        guard let entries else { preconditionFailure("a version index that was decoded or encoded here must decode again") }
+        guard let entries else {
+            preconditionFailure("a version index that was decoded or encoded here must decode again")
+        }
         return entries
     }
 
@@ -96,7 +98,9 @@ package struct VersionIndex: Equatable, Sendable {
         let loadedCount = versions.count { !$0.isLabelled }
         guard loadedCount > 0 else { return encode(to: &writer) }
         // Fast path: there is nearly always just one, which has just lost its last label.
-        if loadedCount == 1, let version = versions.first(where: { !$0.isLabelled }), version.indexEntry.rowNumber > lastRowNumber {
+        if loadedCount == 1, let version = versions.first(where: { !$0.isLabelled }),
+            version.indexEntry.rowNumber > lastRowNumber
+        {
             var last = lastRowNumber
             writer.write(count: count + 1)
             writer.write(raw: bytes)
@@ -122,7 +126,9 @@ package struct VersionIndex: Equatable, Sendable {
 
 extension SecretVersion {
     fileprivate var indexEntry: VersionIndex.Entry {
-        guard let rowNumber else { preconditionFailure("an unlabelled version must have a row before its secret is written") }
+        guard let rowNumber else {
+            preconditionFailure("an unlabelled version must have a row before its secret is written")
+        }
         return VersionIndex.Entry(mark: UInt16(id.mark >> 16), rowNumber: rowNumber, valueNumber: valueNumber)
     }
 }
@@ -130,7 +136,8 @@ extension SecretVersion {
 extension ByteReader {
     mutating func versionIndex() throws(DecodingFailure) -> VersionIndex { try VersionIndex(decoding: &self) }
 
-    fileprivate mutating func versionIndexEntry(after last: inout UInt64) throws(DecodingFailure) -> VersionIndex.Entry {
+    fileprivate mutating func versionIndexEntry(after last: inout UInt64) throws(DecodingFailure) -> VersionIndex.Entry
+    {
         let mark: UInt16 = try number()
         let rowDelta = UInt64(try longCount())
         let valueDelta = UInt64(try longCount())

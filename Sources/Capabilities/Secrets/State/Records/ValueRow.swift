@@ -21,7 +21,10 @@ package enum ValueRow {
     }
 
     /// Writes the immutable fields of a version.
-    static func write(_ id: VersionID, _ createdAt: Timestamp, _ kind: ValueKind, _ fingerprint: Digest, to writer: inout some ByteWriter) {
+    static func write(
+        _ id: VersionID, _ createdAt: Timestamp, _ kind: ValueKind, _ fingerprint: Digest,
+        to writer: inout some ByteWriter
+    ) {
         writer.write(id)
         writer.write(createdAt)
         writer.write(kind.rawValue)
@@ -41,7 +44,10 @@ package enum ValueRow {
         guard bytes.byteCount - dataKey.upperBound <= StateLimits.ciphertextBytesMax else { throw .limitExceeded }
         return bytes.withUnsafeBytes { row in
             let ciphertext = UnsafeRawBufferPointer(rebasing: row[dataKey.upperBound...])
-            return body(LentValue(keyReference: reference, wrappedDataKey: UnsafeRawBufferPointer(rebasing: row[dataKey]), ciphertext: ciphertext))
+            return body(
+                LentValue(
+                    keyReference: reference, wrappedDataKey: UnsafeRawBufferPointer(rebasing: row[dataKey]),
+                    ciphertext: ciphertext))
         }
     }
 
@@ -61,7 +67,9 @@ package enum ValueRow {
     }
 
     /// Reconstructs the unlabelled version that the value belongs to.
-    static func version(_ deprecated: DeprecatedVersion, decoding bytes: RawSpan) throws(DecodingFailure) -> SecretVersion {
+    static func version(_ deprecated: DeprecatedVersion, decoding bytes: RawSpan) throws(DecodingFailure)
+        -> SecretVersion
+    {
         try ByteReader.decode(bytes) { reader throws(DecodingFailure) in
             defer { reader.skipRest() }
             try reader.expect(format)
@@ -79,7 +87,9 @@ extension Transition {
     /// Stores the value of a new version.
     ///
     /// - Parameter time: When the version was created. Defaults to the mutation's time.
-    package mutating func store(_ version: NewVersion, at number: UInt64, createdAt time: Timestamp? = nil, in txn: inout WriteTransaction)
+    package mutating func store(
+        _ version: NewVersion, at number: UInt64, createdAt time: Timestamp? = nil, in txn: inout WriteTransaction
+    )
         throws(LMDBError)
     {
         buffers.encoded.removeAll(keepingCapacity: true)
@@ -89,10 +99,13 @@ extension Transition {
     }
 
     /// Rewrites the value of a version after its data key has been rewrapped.
-    mutating func replaceValue(of version: SecretVersion, by value: EncryptedValue, in txn: inout WriteTransaction) throws(LMDBError) {
+    mutating func replaceValue(of version: SecretVersion, by value: EncryptedValue, in txn: inout WriteTransaction)
+        throws(LMDBError)
+    {
         var row = [UInt8](capacity: value.ciphertext.count + 256)
         ValueRow.encode(
-            NewVersion(id: version.id, kind: version.kind, value: value, fingerprint: version.fingerprint), at: version.createdAt, to: &row)
+            NewVersion(id: version.id, kind: version.kind, value: value, fingerprint: version.fingerprint),
+            at: version.createdAt, to: &row)
         try put(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, value: row.span.bytes, in: &txn)
     }
 }

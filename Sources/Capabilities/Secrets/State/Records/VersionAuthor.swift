@@ -24,6 +24,9 @@ extension ByteReader {
     package mutating func kindExpiryAndAuthor() throws(DecodingFailure) -> (ValueKind, Expiry?, author: String?) {
         let byte: UInt8 = try number()
         guard let kind = ValueKind(rawValue: byte & ~(hasExpiryBit | hasAuthorBit)) else { throw .unknownValue }
-        return (kind, byte & hasExpiryBit == 0 ? nil : try expiry(), byte & hasAuthorBit == 0 ? nil : try text(max: StateLimits.authorBytesMax))
+        return (
+            kind, byte & hasExpiryBit == 0 ? nil : try expiry(),
+            byte & hasAuthorBit == 0 ? nil : try text(max: StateLimits.authorBytesMax)
+        )
     }
 }

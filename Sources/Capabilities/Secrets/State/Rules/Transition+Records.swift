@@ -8,13 +8,16 @@ extension Transition {
     ///
     /// - Throws: ``StoreFailure/secretNotFound``, also if the name was deleted and recreated since the proposer read
     ///   it; or the refusal of a ``SecretObserver``.
-    mutating func requireSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+    mutating func requireSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord
+    {
         guard let record = try findSecretForChange(reference, in: txn) else { throw StoreFailure.secretNotFound }
         return record
     }
 
     /// Like ``requireSecret(_:in:)``, but returns nil if the secret does not exist.
-    mutating func findSecretForChange(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
+    mutating func findSecretForChange(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws
+        -> SecretRecord?
+    {
         guard var record = try find(reference, in: txn) else { return nil }
         try prepareChange(of: &record, in: txn)
         return record
@@ -34,20 +37,25 @@ extension Transition {
 
     /// Loads the secret that a command names, which must not be scheduled for deletion. Existence is checked before
     /// state.
-    package mutating func requireLiveSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+    package mutating func requireLiveSecret(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws
+        -> SecretRecord
+    {
         let record = try requireSecret(reference, in: txn)
         guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
         return record
     }
 
     /// Also loads the version with that ID, labelled or not, if it exists.
-    mutating func requireLiveSecret(_ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction) throws -> SecretRecord {
+    mutating func requireLiveSecret(
+        _ reference: SecretReference, with version: VersionID?, in txn: borrowing WriteTransaction
+    ) throws -> SecretRecord {
         var record = try requireLiveSecret(reference, in: txn)
         if let version { try store.load(version, into: &record, in: txn) }
         return record
     }
 
-    package mutating func find(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord? {
+    package mutating func find(_ reference: SecretReference, in txn: borrowing WriteTransaction) throws -> SecretRecord?
+    {
         guard let record = try find(reference.name, in: txn) else { return nil }
         return record.suffix == reference.suffix ? record : nil
     }
@@ -65,7 +73,9 @@ extension Transition {
     /// Stores a record and updates its index rows. Notifies the observers if the secret was changed, and not just read.
     ///
     /// - Parameter old: The secret's sort keys when it was loaded; nil for a new secret.
-    package mutating func save(_ record: inout SecretRecord, replacing old: SecretSortKeys?, in txn: inout WriteTransaction) throws {
+    package mutating func save(
+        _ record: inout SecretRecord, replacing old: SecretSortKeys?, in txn: inout WriteTransaction
+    ) throws {
         try saveVersions(of: &record, in: &txn)
         if old?.changedAt != record.changedAt, try tracksChanges(in: txn) {
             record.changeIndex = index
@@ -83,26 +93,38 @@ extension Transition {
 
     /// Updates the listing rows whose key or content changed. After most changes that is only the row sorted by time of
     /// last change.
-    private mutating func updateListing(_ record: SecretRecord, at new: SecretSortKeys, replacing old: SecretSortKeys?, in txn: inout WriteTransaction) throws {
+    private mutating func updateListing(
+        _ record: SecretRecord, at new: SecretSortKeys, replacing old: SecretSortKeys?, in txn: inout WriteTransaction
+    ) throws {
         let value = ListKey.value(record)
         for order in SecretOrder.allCases {
             if let old {
                 let isKeyUnchanged = ListKey.isSame(old, new, order: order)
                 if isKeyUnchanged, (old.deletionDate == nil) == (new.deletionDate == nil) { continue }
-                if !isKeyUnchanged { try delete(tables.listing, key: ListKey.key(record, at: old, order: order).span.bytes, in: &txn) }
+                if !isKeyUnchanged {
+                    try delete(tables.listing, key: ListKey.key(record, at: old, order: order).span.bytes, in: &txn)
+                }
             }
-            try put(tables.listing, key: ListKey.key(record, at: new, order: order).span.bytes, value: value.span.bytes, in: &txn)
+            try put(
+                tables.listing, key: ListKey.key(record, at: new, order: order).span.bytes, value: value.span.bytes,
+                in: &txn)
         }
     }
 
     /// Removes a secret: its record, index rows, policy, the observers' rows, and all versions with their values.
     ///
     /// - Parameter keepingVersions: If true, the caller is responsible for the versions' rows.
-    package mutating func remove(_ record: SecretRecord, keepingVersions: Bool = false, in txn: inout WriteTransaction) throws {
+    package mutating func remove(_ record: SecretRecord, keepingVersions: Bool = false, in txn: inout WriteTransaction)
+        throws
+    {
         try rememberRemoval(of: record, in: &txn)
         let sortKeys = SecretSortKeys(record)
-        for table in [tables.secrets, tables.dated] { try delete(table, key: StateKeys.secret(record.key).span.bytes, in: &txn) }
-        for order in SecretOrder.allCases { try delete(tables.listing, key: ListKey.key(record, at: sortKeys, order: order).span.bytes, in: &txn) }
+        for table in [tables.secrets, tables.dated] {
+            try delete(table, key: StateKeys.secret(record.key).span.bytes, in: &txn)
+        }
+        for order in SecretOrder.allCases {
+            try delete(tables.listing, key: ListKey.key(record, at: sortKeys, order: order).span.bytes, in: &txn)
+        }
         try updateDeletionIndex(of: record, from: sortKeys.deletionDate, to: nil, in: &txn)
         try delete(tables.policies, key: StateKeys.number(record.number).span.bytes, in: &txn)
         for observer in store.secretObservers.reversed() { try observer.didRemove(record, in: &self, &txn) }
@@ -110,7 +132,9 @@ extension Transition {
         for version in record.versions { try remove(version, in: &txn) }
         switch record.others {
         case .inRecord(let versions):
-            for version in versions { try delete(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, in: &txn) }
+            for version in versions {
+                try delete(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, in: &txn)
+            }
         case .separateRows(let index):
             for entry in index.entries {
                 try delete(tables.values, key: StateKeys.number(entry.valueNumber).span.bytes, in: &txn)
@@ -123,7 +147,9 @@ extension Transition {
         of record: SecretRecord, from old: Timestamp?, to new: Timestamp?, in txn: inout WriteTransaction
     ) throws {
         guard old != new else { return }
-        if let old { try delete(tables.deletions, key: StateKeys.deletion(date: old, secret: record.number).span.bytes, in: &txn) }
+        if let old {
+            try delete(tables.deletions, key: StateKeys.deletion(date: old, secret: record.number).span.bytes, in: &txn)
+        }
         if let new {
             let key = StateKeys.deletion(date: new, secret: record.number)
             try put(tables.deletions, key: key.span.bytes, value: StateKeys.secret(record.key).span.bytes, in: &txn)

@@ -24,14 +24,18 @@ extension Transition {
     /// A request that names its own key is not accepted as a retry of a version under another KMS key. Otherwise a
     /// caller could test guesses at a value whose key it may not use.
     func checkRetryUsesSameKey(_ new: NewVersion?, of record: SecretRecord, in txn: borrowing WriteTransaction) throws {
-        guard let new, let existing = record.version(new.id), let value = try store.encryptedValue(of: existing, in: txn),
-            let key = KeyGeneration(reference: value.keyReference)?.key, key != KeyGeneration(reference: new.value.keyReference)?.key
+        guard let new, let existing = record.version(new.id),
+            let value = try store.encryptedValue(of: existing, in: txn),
+            let key = KeyGeneration(reference: value.keyReference)?.key,
+            key != KeyGeneration(reference: new.value.keyReference)?.key
         else { return }
         throw StoreFailure.tokenAlreadyUsed(new.id, arn(record))
     }
 
     private func namedKey(of record: borrowing SecretRecord, in txn: borrowing WriteTransaction) throws -> KeyID? {
-        guard let text = record.kmsKeyID, let name = try? KeyName(text, for: record.account, in: store.scope) else { return nil }
+        guard let text = record.kmsKeyID, let name = try? KeyName(text, for: record.account, in: store.scope) else {
+            return nil
+        }
         return try store.keyID(name, in: txn)
     }
 
@@ -41,13 +45,17 @@ extension Transition {
         if let outcome = try outcomeOfRepeatedUpdate(command.update, record) { return outcome }
         record.kmsKeyID = command.update.kmsKeyID?.nonEmpty
         try bindKey(of: &record, in: txn)
-        guard record.hasOwnKey || DefaultKey.isIdentified(by: record.kmsKeyID), command.changedAt ?? record.changedAt == record.changedAt else {
+        guard record.hasOwnKey || DefaultKey.isIdentified(by: record.kmsKeyID),
+            command.changedAt ?? record.changedAt == record.changedAt
+        else {
             throw StoreFailure.accessChanged
         }
         var rewrapped: [(SecretVersion, ChangeSecretKey.RewrappedKey)] = []
         for rewrappedKey in command.rewrappedKeys {
             try checkKey(rewrappedKey.keyReference, isOf: record, in: txn)
-            guard let versionIndex = record.versions.firstIndex(where: { $0.id == rewrappedKey.version }) else { throw StoreFailure.accessChanged }
+            guard let versionIndex = record.versions.firstIndex(where: { $0.id == rewrappedKey.version }) else {
+                throw StoreFailure.accessChanged
+            }
             record.versions[versionIndex].kmsKeyID = nil
             rewrapped.append((record.versions[versionIndex], rewrappedKey))
         }
@@ -56,7 +64,9 @@ extension Transition {
         return outcome
     }
 
-    private mutating func replaceDataKey(_ rewrappedKey: ChangeSecretKey.RewrappedKey, of version: SecretVersion, in txn: inout WriteTransaction) throws {
+    private mutating func replaceDataKey(
+        _ rewrappedKey: ChangeSecretKey.RewrappedKey, of version: SecretVersion, in txn: inout WriteTransaction
+    ) throws {
         guard var value = try store.encryptedValue(of: version, in: txn) else { return }
         value.keyReference = rewrappedKey.keyReference
         value.wrappedDataKey = rewrappedKey.wrappedDataKey[...]
@@ -68,11 +78,17 @@ extension StateStore {
     /// Returns the key that a version is encrypted under; nil for the default key, and for a version that no longer
     /// exists.
     package func keyID(of version: SecretVersion) throws -> KeyID? {
-        try environment.read { txn in try encryptedValue(of: version, in: txn).flatMap { KeyGeneration(reference: $0.keyReference)?.key } }
+        try environment.read { txn in
+            try encryptedValue(of: version, in: txn).flatMap { KeyGeneration(reference: $0.keyReference)?.key }
+        }
     }
 
-    package func encryptedValue(of version: SecretVersion, in txn: borrowing some Transaction & ~Copyable) throws -> EncryptedValue? {
-        guard let row = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else { return nil }
+    package func encryptedValue(of version: SecretVersion, in txn: borrowing some Transaction & ~Copyable) throws
+        -> EncryptedValue?
+    {
+        guard let row = try tables.values.raw.get(StateKeys.number(version.valueNumber).span.bytes, in: txn) else {
+            return nil
+        }
         return try decode(tables.values) { try ValueRow.value(decoding: row) }
     }
 }

@@ -11,8 +11,10 @@ extension Transition {
             return try outcomeOfRepeatedCreate(command, existing, in: txn)
         }
         var record = SecretRecord(
-            number: position.nextResourceNumber, account: mutation.account, name: command.secret.name, suffix: command.secret.suffix,
-            createdAt: mutation.at, changedAt: mutation.at, lastAccessedDay: nil, deletion: nil, description: command.description?.nonEmpty,
+            number: position.nextResourceNumber, account: mutation.account, name: command.secret.name,
+            suffix: command.secret.suffix,
+            createdAt: mutation.at, changedAt: mutation.at, lastAccessedDay: nil, deletion: nil,
+            description: command.description?.nonEmpty,
             kmsKeyID: command.kmsKeyID?.nonEmpty, type: command.type?.nonEmpty, tags: nil, versions: [],
             others: try store.level(in: txn) >= .v0_3 ? .separateRows(VersionIndex()) : .inRecord([]))
         _ = try record.add(command.tags)
@@ -37,7 +39,9 @@ extension Transition {
 
     /// Handles CreateSecret for a name that already exists: either a retry of the request that created one of its
     /// versions, or an error (reference, 3.1).
-    private func outcomeOfRepeatedCreate(_ command: CreateSecret, _ existing: SecretRecord, in txn: borrowing WriteTransaction) throws -> Outcome {
+    private func outcomeOfRepeatedCreate(
+        _ command: CreateSecret, _ existing: SecretRecord, in txn: borrowing WriteTransaction
+    ) throws -> Outcome {
         guard existing.deletion == nil else { throw StoreFailure.nameScheduledForDeletion }
         try checkRetryUsesSameKey(command.version, of: existing, in: txn)
         guard let new = command.version, let original = try existing.version(madeBy: new, in: store.scope) else {
@@ -49,14 +53,18 @@ extension Transition {
     mutating func putSecretValue(_ command: PutSecretValue, in txn: inout WriteTransaction) throws -> Outcome {
         guard var record = try find(command.secret.name, in: txn) else { throw StoreFailure.secretNotFound }
         // The permit is checked before any other refusal, as it is for the commands whose permit the kernel checks.
-        if let known = mutation.permit?.resourceFingerprint, try store.protection(of: record, in: txn).fingerprint != known {
+        if let known = mutation.permit?.resourceFingerprint,
+            try store.protection(of: record, in: txn).fingerprint != known
+        {
             throw StoreFailure.accessChanged
         }
         guard record.suffix == command.secret.suffix else { throw StoreFailure.secretNotFound }
         try prepareChange(of: &record, in: txn)
         guard record.deletion == nil else { throw StoreFailure.secretMarkedForDeletion }
         try store.load(command.version.id, into: &record, in: txn)
-        if let original = try record.version(madeBy: command.version, in: store.scope) { return .version(arn(record), original.id, stages: original.labels) }
+        if let original = try record.version(madeBy: command.version, in: store.scope) {
+            return .version(arn(record), original.id, stages: original.labels)
+        }
         return try write(command.version, stages: command.stages, to: record, in: &txn)
     }
 
@@ -73,12 +81,16 @@ extension Transition {
 
     /// Returns the original outcome if this update is a retry that has already created its version; otherwise nil.
     func outcomeOfRepeatedUpdate(_ command: UpdateSecret, _ record: SecretRecord) throws(StoreFailure) -> Outcome? {
-        guard let new = command.version, let original = try record.version(madeBy: new, in: store.scope) else { return nil }
+        guard let new = command.version, let original = try record.version(madeBy: new, in: store.scope) else {
+            return nil
+        }
         return .version(arn(record), original.id, stages: original.labels)
     }
 
     /// Applies all of an update except the key change, which the caller has already made to the record.
-    mutating func update(_ changed: SecretRecord, by command: UpdateSecret, in txn: inout WriteTransaction) throws -> Outcome {
+    mutating func update(_ changed: SecretRecord, by command: UpdateSecret, in txn: inout WriteTransaction) throws
+        -> Outcome
+    {
         var record = changed
         if let description = command.description { record.description = description.nonEmpty }
         if let type = command.type { record.type = type.nonEmpty }
@@ -94,7 +106,8 @@ extension Transition {
     /// Adds a version to a record, and stores both. The record may already have other changes, but not to its sort
     /// keys.
     private mutating func write(
-        _ version: NewVersion, stages: [StagingLabel]?, to changed: consuming SecretRecord, in txn: inout WriteTransaction
+        _ version: NewVersion, stages: [StagingLabel]?, to changed: consuming SecretRecord,
+        in txn: inout WriteTransaction
     ) throws -> Outcome {
         var record = changed
         let sortKeys = SecretSortKeys(record)
@@ -113,11 +126,17 @@ extension Transition {
 extension Transition {
     /// Removes versions from the record until one more fits, and returns them. It picks the oldest unlabelled versions
     /// that are at least a day old (reference, section 2.5).
-    package func evictOldVersions(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws -> [SecretVersion] {
+    package func evictOldVersions(in record: inout SecretRecord, in txn: borrowing WriteTransaction) throws
+        -> [SecretVersion]
+    {
         var dropped: [SecretVersion] = []
         while record.versions.count + record.others.count >= StateLimits.versionsPerSecretMax {
             try store.loadOldest(removableAt: mutation.at, into: &record, in: txn)
-            guard let oldest = record.versions.firstIndex(where: { !$0.isLabelled && $0.createdAt.isOldEnoughToEvict(at: mutation.at) }) else {
+            guard
+                let oldest = record.versions.firstIndex(where: {
+                    !$0.isLabelled && $0.createdAt.isOldEnoughToEvict(at: mutation.at)
+                })
+            else {
                 throw StoreFailure.tooManyVersions
             }
             dropped.append(record.versions.remove(at: oldest))

@@ -29,7 +29,9 @@ enum VersionRow {
 /// Loads unlabelled versions, from either layout.
 extension StateStore {
     /// Loads the version with that ID into the record, if it is an unlabelled one.
-    package func load(_ id: VersionID, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws {
+    package func load(_ id: VersionID, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable)
+        throws
+    {
         guard record.others.mayContain(id), record.version(id) == nil else { return }
         let mark = id.mark
         switch record.others {
@@ -47,14 +49,20 @@ extension StateStore {
     }
 
     /// Loads the oldest version that may be evicted at that time, if there is one.
-    func loadOldest(removableAt time: Timestamp, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable) throws {
+    func loadOldest(
+        removableAt time: Timestamp, into record: inout SecretRecord, in txn: borrowing some Transaction & ~Copyable
+    ) throws {
         switch record.others {
         case .inRecord(let versions):
-            guard let position = versions.firstIndex(where: { $0.createdAt.isOldEnoughToEvict(at: time) }) else { return }
+            guard let position = versions.firstIndex(where: { $0.createdAt.isOldEnoughToEvict(at: time) }) else {
+                return
+            }
             record.insertLoaded(try version(versions[position], in: txn), at: position)
         case .separateRows(let index):
             // The entries are in the order in which they lost their labels, so they must be sorted by age.
-            for (position, entry) in index.entries.enumerated().sorted(by: { $0.element.valueNumber < $1.element.valueNumber }) {
+            for (position, entry) in index.entries.enumerated().sorted(by: {
+                $0.element.valueNumber < $1.element.valueNumber
+            }) {
                 let version = try version(entry, in: txn)
                 if version.createdAt.isOldEnoughToEvict(at: time) { return record.insertLoaded(version, at: position) }
             }
@@ -74,7 +82,9 @@ extension StateStore {
         record.versions.sort { $0.valueNumber < $1.valueNumber }
     }
 
-    private func version(_ entry: VersionIndex.Entry, in txn: borrowing some Transaction & ~Copyable) throws -> SecretVersion {
+    private func version(_ entry: VersionIndex.Entry, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretVersion
+    {
         guard let row = try open(tables.versions, key: StateKeys.number(entry.rowNumber).span.bytes, in: txn) else {
             throw StoreError.corrupted(table: tables.versions.name)
         }
@@ -84,7 +94,9 @@ extension StateStore {
         return version
     }
 
-    private func version(_ deprecated: DeprecatedVersion, in txn: borrowing some Transaction & ~Copyable) throws -> SecretVersion {
+    private func version(_ deprecated: DeprecatedVersion, in txn: borrowing some Transaction & ~Copyable) throws
+        -> SecretVersion
+    {
         guard let row = try tables.values.raw.get(StateKeys.number(deprecated.valueNumber).span.bytes, in: txn) else {
             throw StoreError.corrupted(table: tables.values.name)
         }
@@ -96,7 +108,9 @@ extension StateStore {
 
 extension Timestamp {
     /// Whether an unlabelled version with this creation time may be evicted at `time`.
-    func isOldEnoughToEvict(at time: Timestamp) -> Bool { adding(milliseconds: StateLimits.versionAgeBeforeRemovalMilliseconds) <= time }
+    func isOldEnoughToEvict(at time: Timestamp) -> Bool {
+        adding(milliseconds: StateLimits.versionAgeBeforeRemovalMilliseconds) <= time
+    }
 }
 
 extension SecretRecord {
@@ -128,7 +142,9 @@ extension Transition {
                 let number = number ?? takeValueNumber()
                 record.versions[position].rowNumber = number
                 let version = record.versions[position]
-                try seal(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) { VersionRow.encode(version, to: &$0) }
+                try seal(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) {
+                    VersionRow.encode(version, to: &$0)
+                }
             } else if let number {
                 record.versions[position].rowNumber = nil
                 try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn)
@@ -139,7 +155,9 @@ extension Transition {
     /// Removes a version's value, and its row if it has one.
     package mutating func remove(_ version: SecretVersion, in txn: inout WriteTransaction) throws {
         try delete(tables.values, key: StateKeys.number(version.valueNumber).span.bytes, in: &txn)
-        if let number = version.rowNumber { try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn) }
+        if let number = version.rowNumber {
+            try delete(tables.versions, key: StateKeys.number(number).span.bytes, in: &txn)
+        }
     }
 
     /// Migrates a secret's row and its versions to the layout of ``FeatureLevel/v0_3``.

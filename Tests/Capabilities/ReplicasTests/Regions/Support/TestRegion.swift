@@ -50,26 +50,36 @@ final class TestRegion: Sendable {
     init(_ name: String) async throws {
         self.name = name
         let quiet = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        directory = FileManager.default.temporaryDirectory.appendingPathComponent("region-" + Keyring.randomIdentifier())
+        directory = FileManager.default.temporaryDirectory.appendingPathComponent(
+            "region-" + Keyring.randomIdentifier())
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         var environment = Environment.Configuration(path: directory.appendingPathComponent("state").path)
         environment.durability = .noMetaSync
         let keyring = Keyring.forTesting(clusterID: Keyring.randomIdentifier())
-        let store = try StateStore(environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name))
+        let store = try StateStore(
+            environment: try Environment(environment), keyring: keyring, scope: ARNScope(region: name))
         log = MemoryLog(stateMachine: store, appliedIndex: 0, logger: quiet) { preconditionFailure($0) }
         leaderLog = CommandRecordingLog(log)
         let applier = log.applier
-        let recorder = AccessRecorder(log: log, keyTerm: keyring.currentTerm, clock: { Self.now }) { applier.whenEverythingIsVisible($0) }
+        let recorder = AccessRecorder(log: log, keyTerm: keyring.currentTerm, clock: { Self.now }) {
+            applier.whenEverythingIsVisible($0)
+        }
         secrets = ReplicatedState(store: store, log: log, applier: applier, components: [recorder], logger: quiet)
 
-        let (authorityPEM, sealedKey) = try ClusterAuthority.make(keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
+        let (authorityPEM, sealedKey) = try ClusterAuthority.make(
+            keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
         let key = try PrivateKey.generateP256()
         let placeholder = try #require(NodeAddress("127.0.0.1:1"))
-        let node = NewNode(peerAddress: placeholder, apiAddress: placeholder, publicKey: try key.publicKeySHA256(), version: "test")
+        let node = NewNode(
+            peerAddress: placeholder, apiAddress: placeholder, publicKey: try key.publicKeySHA256(), version: "test")
         try await Self.propose(
-            .cluster(.createCluster(CreateCluster(authorityPEM: authorityPEM, sealedAuthorityKey: sealedKey, firstNode: node))), to: secrets)
+            .cluster(
+                .createCluster(
+                    CreateCluster(authorityPEM: authorityPEM, sealedAuthorityKey: sealedKey, firstNode: node))),
+            to: secrets)
         let record = try #require(try store.clusterRecord())
-        let identity = try NodeIdentity(first: NodeID(1), key: key, of: record, keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
+        let identity = try NodeIdentity(
+            first: NodeID(1), key: key, of: record, keyring: keyring, now: Self.now.millisecondsSince1970 / 1_000)
         home = LocalClusterContext(secrets, clock: { Self.now }) { identity.credential }
         listener = RegionListener(store: store, group: MultiThreadedEventLoopGroup.singleton)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
@@ -77,8 +87,10 @@ final class TestRegion: Sendable {
         transport = try await loop.submit { [listener] in
             let peer = try #require(PeerIdentity(cluster: keyring.clusterID, node: NodeID(1)))
             return try PeerTransport(
-                configuration: PeerTransportConfiguration(identity: peer, listenHost: "127.0.0.1", listenPort: 0, buildVersion: "test"),
-                credential: identity.credential, authoritiesPEM: authorityPEM, additionalProtocols: listener.channelInitializers, guests: listener.linkProtocol,
+                configuration: PeerTransportConfiguration(
+                    identity: peer, listenHost: "127.0.0.1", listenPort: 0, buildVersion: "test"),
+                credential: identity.credential, authoritiesPEM: authorityPEM,
+                additionalProtocols: listener.channelInitializers, guests: listener.linkProtocol,
                 eventLoop: loop, logger: quiet, handler: NoPeers(loop: loop))
         }.get()
         address = try #require(NodeAddress("127.0.0.1:\(try await transport.start().port ?? 0)"))
@@ -104,28 +116,37 @@ final class TestRegion: Sendable {
     /// Pairs this region with `other`, as `conclave region add` does here.
     func add(_ other: TestRegion, _ token: RegionToken, canBeDialled: Bool = true) async throws {
         try await admin.add(
-            other.name, endpoints: [other.address], ownEndpoints: canBeDialled ? nil : [], token: (token.key, token.authority))
+            other.name, endpoints: [other.address], ownEndpoints: canBeDialled ? nil : [],
+            token: (token.key, token.authority))
     }
 
     /// Runs the leader's replication work until the task is cancelled.
     func lead() async {
         var replicator = RegionReplicator(home, group: MultiThreadedEventLoopGroup.singleton)
         replicator.greetingInterval = .milliseconds(500)
-        await replicator.run(with: StateHandle(store: store, log: leaderLog, visibility: log.applier, clock: { Self.now }))
+        await replicator.run(
+            with: StateHandle(store: store, log: leaderLog, visibility: log.applier, clock: { Self.now }))
     }
 
     // MARK: Secrets
 
     @discardableResult
-    func propose(_ command: Command, at time: Timestamp = now) async throws -> Outcome { try await Self.propose(command, to: secrets, at: time) }
+    func propose(_ command: Command, at time: Timestamp = now) async throws -> Outcome {
+        try await Self.propose(command, to: secrets, at: time)
+    }
 
     @discardableResult
-    private static func propose(_ command: Command, to secrets: ReplicatedState, at time: Timestamp = now) async throws -> Outcome {
-        let mutation = Mutation(account: try #require(account), at: time, keyTerm: secrets.store.keyring.currentTerm, command: command)
+    private static func propose(_ command: Command, to secrets: ReplicatedState, at time: Timestamp = now) async throws
+        -> Outcome
+    {
+        let mutation = Mutation(
+            account: try #require(account), at: time, keyTerm: secrets.store.keyring.currentTerm, command: command)
         let outcome = try await withCheckedContinuation { continuation in
             secrets.log.propose(mutation) { continuation.resume(returning: $0) }
         }.get()
-        await withCheckedContinuation { continuation in secrets.applier.whenEverythingIsVisible { continuation.resume() } }
+        await withCheckedContinuation { continuation in
+            secrets.applier.whenEverythingIsVisible { continuation.resume() }
+        }
         if case .failed(let failure) = outcome { throw failure }
         return outcome
     }
@@ -134,7 +155,8 @@ final class TestRegion: Sendable {
     /// decrypt.
     func write(_ text: String, to secret: SecretReference) async throws {
         let account = secrets.account(try #require(Self.account), at: Self.now, on: loop)
-        let version = account.newVersion(VersionID(Keyring.randomIdentifier()), (.string, SecretBytes(copying: text.utf8.span.bytes)), of: secret)
+        let version = account.newVersion(
+            VersionID(Keyring.randomIdentifier()), (.string, SecretBytes(copying: text.utf8.span.bytes)), of: secret)
         if try store.reference(at: SecretAddress(key: SecretKey(account: account.account, name: secret.name))) == nil {
             try await propose(.createSecret(CreateSecret(secret: secret, tags: [], version: version)), at: account.now)
         } else {
@@ -158,7 +180,9 @@ final class TestRegion: Sendable {
         let address = SecretAddress(key: SecretKey(account: account.account, name: secret.name), suffix: secret.suffix)
         guard case .success(let stored) = try store.value(at: address, VersionSelector()) else { return nil }
         secrets.accessRecorder.record(stored.version, at: Self.now)
-        return try store.valueCipher.plaintext(of: stored, under: nil).withUnsafeBytes { String(decoding: $0, as: UTF8.self) }
+        return try store.valueCipher.plaintext(of: stored, under: nil).withUnsafeBytes {
+            String(decoding: $0, as: UTF8.self)
+        }
     }
 }
 
@@ -177,7 +201,9 @@ final class CommandRecordingLog: ReplicatedLog {
         log.propose(mutation, completion: completion)
     }
 
-    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) { log.readBarrier(completion: completion) }
+    func readBarrier(completion: @escaping @Sendable (Result<Void, ProposalFailure>) -> Void) {
+        log.readBarrier(completion: completion)
+    }
 }
 
 /// A no-op handler, since a single-node cluster has no peers.
@@ -188,7 +214,9 @@ private final class NoPeers: PeerTransportHandler, Sendable {
 
     func received(_ message: Message) {}
     func connectionChanged(_ node: NodeID, isUp: Bool) {}
-    func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> { loop.makeFailedFuture(CancellationError()) }
+    func answer(kind: UInt16, body: ByteBuffer, from node: NodeID) -> EventLoopFuture<PeerReply> {
+        loop.makeFailedFuture(CancellationError())
+    }
     func standing(of node: NodeID, certificate: Certificate) -> PeerStanding { .unknown }
     func refused(by node: NodeID, _ end: LinkEnd) {}
 }
