@@ -106,7 +106,7 @@ package struct DevCommand: AsyncParsableCommand {
     }
 
     private func start(_ number: Int, of cluster: inout LocalCluster) async throws {
-        guard (1...cluster.nodes.count).contains(number) else {
+        guard number >= 1, number <= cluster.nodes.count else {
             throw CommandFailure(description: "there is no node \(number) in region \(region)")
         }
         let start = ContinuousClock.now
