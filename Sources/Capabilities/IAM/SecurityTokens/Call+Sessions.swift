@@ -13,7 +13,7 @@ extension Call {
         return try current().flatMap { call throws(APIError) in
             if let account = try directory.current(id), directory.isCurrent(account) { return .now(account.identities) }
             // Some applied changes are not committed yet, so wait for the next commit of the state.
-            return try withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map {
+            return try call.waitUntilVisible().map {
                 _ throws(APIError) in
                 try directory.current(id)?.identities
             }

@@ -57,7 +57,7 @@ enum SearchParameters: Operation {
             in: call.account, prefix: input.prefix, text: input.text, groupsByFolder: input.groupsByFolder,
             limit: input.limit, from: cursor)
         return try call.current().flatMap { call throws(APIError) in
-            try call.read { _ in () }.flatMap { _ throws(APIError) in try finish(search, call) }
+            try call.waitUntilVisible().flatMap { _ throws(APIError) in try finish(search, call) }
         }.map { page, entries in
             let count = page.records.count + page.folders.count
             if count > 0 { call.state.audit?.add { $0.add(.detail, foundDetail + "\(count)") } }

@@ -42,7 +42,7 @@ package enum AssociateCrossAccountReplica: SecretOperation {
             }
             let arn = try call.secretOfOtherAccount(
                 input.replicaARN, member: "CrossAccountReplicaARN", than: primary.account)
-            return try call.read { _ in () }.flatMap { _ throws(APIError) -> Reply<Outcome> in
+            return try call.waitUntilVisible().flatMap { _ throws(APIError) -> Reply<Outcome> in
                 let key = try checkKeys(
                     of: primary, try authorizedReplica(arn, of: primary, call), role: input.roleARN, call)
                 return call.state.relying(on: key).propose(

@@ -10,7 +10,7 @@ extension Call {
     ///
     /// - Parameter cursor: The previous page's ``NameScan/next``; empty for the first page.
     package func search(_ query: NameQuery, from cursor: [UInt8]) throws(APIError) -> Reply<NameScan> {
-        try read { _ in () }.flatMap { _ throws(APIError) in
+        try waitUntilVisible().flatMap { _ throws(APIError) in
             try runToCompletion(Search(query: query, scan: NameScan(query, from: cursor)))
         }
     }

@@ -48,23 +48,26 @@ extension Call {
         }
         // Only the secret's resource policy can restrict its account's root.
         let isOwner = isRoot && address.key.account == account
-        var refusal: APIError?
-        let found = try withAPIErrors { () throws(StateFailure) in
+        func denial(for protection: SecretProtection?) -> APIError? {
+            if isOwner, protection == nil { return nil }
+            do throws(APIError) {
+                try authorizeSecret(about: protection, at: address, id: id, by: require)
+                return nil
+            } catch {
+                return error
+            }
+        }
+        let lookup = try withAPIErrors { () throws(StateFailure) in
             try services.state.query { store in
-                try store.withValue(at: address, selector, isForOwner: isOwner) { protection in
-                    if isOwner, protection == nil { return true }
-                    do throws(APIError) {
-                        try authorizeSecret(about: protection, at: address, id: id, by: require)
-                    } catch { refusal = error }
-                    return refusal == nil
-                } then: { stored, value in
+                try store.withValue(at: address, selector, isForOwner: isOwner, authorize: denial) { stored, value in
                     Result { () throws(APIError) in try read(stored) { try decrypt(stored, value, $0) } }
                 }
             }
         }
-        switch found {
-        case .success(let output): return try output.get()
-        case .failure(let failure): throw refusal ?? APIError(failure)
+        switch lookup {
+        case .found(let output): return try output.get()
+        case .denied(let error): throw error
+        case .failed(let failure): throw APIError(failure)
         }
     }
 

@@ -43,7 +43,7 @@ extension Call {
     package func readOffloaded<Value: Sendable>(_ query: @escaping @Sendable (StateStore) throws -> Value)
         throws(APIError) -> Reply<Value>
     {
-        try read { _ in () }.flatMap { [cluster = services.state] _ throws(APIError) in
+        try waitUntilVisible().flatMap { [cluster = services.state] _ throws(APIError) in
             try offload { try cluster.query(query) }
         }
     }

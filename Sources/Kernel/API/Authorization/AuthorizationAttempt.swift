@@ -124,7 +124,7 @@ struct AuthorizationAttempt<Value: Sendable>: Sendable {
     private func caughtUp(_ call: Call) throws(APIError) -> Reply<Call> {
         try call.current().flatMap { call throws(APIError) in
             if attemptsLeft == Authorizer.attemptsMax { return .now(call) }
-            return try call.withAPIErrors { () throws(StateFailure) in try call.state.read(nil) { _ in () } }.map { _ in
+            return try call.waitUntilVisible().map { _ in
                 call
             }
         }

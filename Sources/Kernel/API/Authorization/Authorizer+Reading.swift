@@ -20,7 +20,7 @@ extension Authorizer {
     ) throws(APIError) -> Reply<Value> {
         if let value = try readWithoutWaiting(resource, call, discarding: discard, body) { return .now(value) }
         return try call.current().flatMap { call throws(APIError) in
-            try call.withAPIErrors { () throws(StateFailure) in try call.state.read(resource) { _ in () } }.map {
+            try call.waitUntilVisible(resource).map {
                 _ throws(APIError) in
                 try run(body, call, try rights(of: call), currentAt: nil, discard)
             }

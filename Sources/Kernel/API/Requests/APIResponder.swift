@@ -68,13 +68,13 @@ package final class APIResponder: Responder {
             let quota = endpoint.cost == .watch ? services.longPollQuota : services.quota
             guard quota.admits(call.principal, at: call.now) else { throw .refused(.throttled) }
             services.lastUses.record(call)
-            if let upload = request.upload { return perform(upload, of: request, &call, exchange) }
+            if let upload = request.upload { return parseUpload(upload, of: request, &call, exchange) }
             if let rest = endpoint.rest {
-                return perform(&call, exchange) { service throws(APIError) in
+                return prepare(&call, exchange) { service throws(APIError) in
                     rest.input(of: request, body: try rest.members(of: request, secretMembers: service.secretMembers))
                 }
             }
-            return request.withBody { perform($0, &call, exchange) }
+            return request.withBody { parseBody($0, &call, exchange) }
         } catch {
             if case .unauthenticated(.signatureMismatch) = error { mismatches.report(request) }
             return finish(.failure(error), exchange, on: eventLoop)
@@ -128,16 +128,16 @@ package final class APIResponder: Responder {
         }
     }
 
-    /// Parses the body, then authorizes and runs the call.
-    private func perform(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> Answer {
-        perform(&call, exchange) { service throws(APIError) in
+    /// Parses the body of a JSON or Query request, and continues with ``prepare(_:_:input:)``.
+    private func parseBody(_ body: RawSpan, _ call: inout Call, _ exchange: Exchange) -> Answer {
+        prepare(&call, exchange) { service throws(APIError) in
             try service.format.read(body, secretMembers: service.secretMembers)
         }
     }
 
     /// Parses, authorizes and runs an upload. The ``UploadedMember`` stays undecoded until the operation runs, which is
     /// only after authorization.
-    private func perform(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange)
+    private func parseUpload(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange)
         -> Answer
     {
         do throws(APIError) {
@@ -155,7 +155,7 @@ package final class APIResponder: Responder {
             }
             let (member, others) = try kind.split(upload)
             call.uploadedMember = member
-            return perform(&call, exchange) { service throws(APIError) in
+            return prepare(&call, exchange) { service throws(APIError) in
                 rest.input(
                     of: request,
                     body: try ServiceProtocol.rest.members(of: others.bytes, secretMembers: service.secretMembers))
@@ -165,14 +165,15 @@ package final class APIResponder: Responder {
         }
     }
 
-    private func perform(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue)
+    /// Validates the input, waits for the read barrier if the call is a read, and continues with ``run(_:_:_:)``.
+    private func prepare(_ call: inout Call, _ exchange: Exchange, input: (Service) throws(APIError) -> JSONValue)
         -> Answer
     {
         do throws(APIError) {
             let task = try call.endpoint.operation.prepare(try input(call.endpoint.service), call)
             call.resource = task.resource
             exchange.resource = task.resource
-            guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return perform(task, call, exchange) }
+            guard call.endpoint.isSynchronousRead, !call.state.isCurrent else { return run(task, call, exchange) }
             // Nothing uses the call until the barrier has passed, so it can be marked current now. This saves each read
             // a future of its own.
             call.state.isCurrent = true
@@ -180,7 +181,7 @@ package final class APIResponder: Responder {
                 if let failure {
                     finish(.failure(failure), exchange, on: call.eventLoop)
                 } else {
-                    perform(task, call, exchange)
+                    run(task, call, exchange)
                 }
             }
         } catch {
@@ -188,7 +189,8 @@ package final class APIResponder: Responder {
         }
     }
 
-    private func perform(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> Answer {
+    /// Authorizes and runs the call, and continues with ``finish(_:_:on:)``.
+    private func run(_ task: PreparedCall, _ call: Call, _ exchange: Exchange) -> Answer {
         do throws(APIError) {
             switch try services.perform(task, call) {
             case .now(let body): return finish(.success(body), exchange, on: call.eventLoop)

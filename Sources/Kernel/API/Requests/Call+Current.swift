@@ -16,7 +16,7 @@ extension Call {
             let lender = try directory.sourceAccount(of: principal)
             if own.map(directory.isCurrent) ?? true, lender.map(directory.isCurrent) ?? true { return .now(call) }
             // The account change is applied but not yet visible, so wait for the state's next commit.
-            return try withAPIErrors { () throws(StateFailure) in try state.read(nil) { _ in () } }.map { [call] _ in
+            return try waitUntilVisible().map { [call] _ in
                 call
             }
         }

@@ -10,9 +10,16 @@ extension Call {
         do { return try state.read(nil, query) } catch { throw APIError(error) }
     }
 
+    /// Waits until this node's state shows everything acknowledged before this call.
+    ///
+    /// - Parameter resource: The only resource whose changes matter; nil for all.
+    package func waitUntilVisible(_ resource: ResourceKey? = nil) throws(APIError) -> Reply<Void> {
+        do { return try state.read(resource) { _ in () } } catch { throw APIError(error) }
+    }
+
     /// Returns the identities of all accounts, once they reflect everything acknowledged before this call.
     package func upToDateDirectory() throws(APIError) -> Reply<IdentityDirectory> {
-        try read { _ in () }.map { _ in services.identities }
+        try waitUntilVisible().map { _ in services.identities }
     }
 
     /// Returns the scope in which this call's pagination tokens are valid.

@@ -28,6 +28,20 @@ package struct StoredValue: Equatable, Sendable {
     package var value: EncryptedValue
 }
 
+/// The result of reading a value for a caller.
+enum ValueLookup<Output, Denial> {
+    case found(Output)
+    case denied(Denial)
+    case failed(StoreFailure)
+
+    fileprivate init(_ result: Result<Output, StoreFailure>) {
+        switch result {
+        case .success(let output): self = .found(output)
+        case .failure(let failure): self = .failed(failure)
+        }
+    }
+}
+
 extension StateStore {
     /// Returns the value of a version for the server's own use, without authorization.
     ///
@@ -35,24 +49,27 @@ extension StateStore {
     package func value(at address: SecretAddress, _ selector: VersionSelector) throws -> Result<
         StoredValue, StoreFailure
     > {
-        try withValue(
-            at: address, selector, isForOwner: true, if: { _ in true },
+        let lookup = try withValue(
+            at: address, selector, isForOwner: true, authorize: { _ -> Never? in nil },
             then: { StoredValue(version: $0, value: EncryptedValue(copying: $1)) })
+        switch lookup {
+        case .found(let value): return .success(value)
+        case .failed(let failure): return .failure(failure)
+        }
     }
 
     /// Reads the value of a version for a client, as GetSecretValue does. The secret's row is decrypted once, for both
     /// authorization and the response.
     ///
     /// - Parameter isForOwner: If true, a secret without a resource policy is read without authorization.
-    /// - Parameter isAllowed: Receives the secret's access-control attributes in this snapshot, or nil if there is no
-    ///   such secret. Up to that point both cases take equally long: see ``protection(of:)``. A denied secret is
-    ///   reported as not found.
+    /// - Parameter authorize: Receives the secret's access-control attributes in this snapshot, or nil if there is no
+    ///   such secret. Up to that point both cases take equally long: see ``protection(of:)``. Returns nil to allow.
     /// - Parameter body: Receives the value in place in the snapshot, without a copy.
-    func withValue<Output>(
+    func withValue<Output, Denial>(
         at address: SecretAddress, _ selector: VersionSelector, isForOwner: Bool,
-        if isAllowed: (SecretProtection?) -> Bool,
+        authorize: (SecretProtection?) -> Denial?,
         then body: (StoredVersion, LentValue) -> Output
-    ) throws -> Result<Output, StoreFailure> {
+    ) throws -> ValueLookup<Output, Denial> {
         try environment.read { txn in
             guard
                 let found = try selection(
@@ -62,21 +79,20 @@ extension StateStore {
                     try selection(row: $0.span.bytes, selector, expecting: nil, in: txn)
                 }
                 if let other { _ = try self.protection(of: other.head, in: txn) }
-                _ = isAllowed(nil)
-                return .failure(.secretNotFound)
+                if let denial = authorize(nil) { return .denied(denial) }
+                return .failed(.secretNotFound)
             }
             let isRequestedSecret =
                 found.head.key == address.key && (address.suffix == nil || address.suffix == found.head.suffix)
             if isRequestedSecret, isForOwner,
                 try !tables.policies.raw.contains(StateKeys.number(found.head.number).span.bytes, in: txn)
             {
-                return try withValue(of: found, selector, in: txn, body)
+                return ValueLookup(try withValue(of: found, selector, in: txn, body))
             }
             let protection = try self.protection(of: found.head, in: txn)
-            guard isAllowed(isRequestedSecret ? protection : nil), isRequestedSecret else {
-                return .failure(.secretNotFound)
-            }
-            return try withValue(of: found, selector, in: txn, body)
+            if let denial = authorize(isRequestedSecret ? protection : nil) { return .denied(denial) }
+            guard isRequestedSecret else { return .failed(.secretNotFound) }
+            return ValueLookup(try withValue(of: found, selector, in: txn, body))
         }
     }
 
