@@ -53,6 +53,16 @@ def deny_in_secret(node, condition: dict) -> str:
     return arn
 
 
+def test_a_deny_on_the_source_identity_matches_an_address_in_any_case(first, scripted) -> None:
+    address = "Jose.Garcia@Example.org"
+    person = add_person(scripted, **{**COLLEAGUE, "email": address})
+    role = create_role(first, scripted, CHAIN)
+    allowed = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": "Ann@Example.org"}})
+    denied = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": address}})
+    for client in session_clients(first, scripted, person, role):
+        assert [outcome(client.get_secret_value, SecretId=arn) for arn in (allowed, denied)] == ["ok", DENIED]
+
+
 def session_clients(node, provider, sub: str, role: str) -> list:
     """Returns clients for the person's session and for a session derived from it."""
     login = sign_in(node, provider, sub, role)

@@ -66,7 +66,8 @@ package struct RequestFacts<Origin: RequestOrigin> {
         case .tokenIssueTime: return principal.session.map { .time(millisecondsSince1970: $0.issuedAt * 1_000) }
         case .multiFactorAuthPresent: return principal.session.map { .flag($0.signIn?.hasSecondFactor ?? false) }
         case .signIn, .multiFactorAuthAge: return rights.person?.value(.known(key), at: call.now)
-        case .sourceIdentity: return principal.session?.sourceIdentity.map { .text($0) }
+        case .sourceIdentity:
+            return principal.session?.sourceIdentity.map { rights.person?.sourceIdentity(named: $0) ?? .text($0) }
         case .federatedProvider: return principal.session?.webIdentity.map { .text($0.provider) }
         case .principalIsAWSService, .viaAWSService: return .text("false")
         case .resourceAccount: return resource?.value(.known(key)) ?? .text(principal.account)

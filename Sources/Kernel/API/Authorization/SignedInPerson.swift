@@ -21,6 +21,12 @@ package struct SignedInPerson: Sendable {
         self.secondFactorAt = secondFactorAt
     }
 
+    /// The value of `aws:SourceIdentity`. A verified address is stored in lower case, so it must match in any case.
+    func sourceIdentity(named name: String) -> ContextValue {
+        let address = ContextValue.address(name, isVerified: true)
+        return claims["email"] == address ? address : .text(name)
+    }
+
     package func value(_ key: ConditionKey, at now: Timestamp) -> ContextValue? {
         switch key {
         case .known(.signIn): .flag(true)
