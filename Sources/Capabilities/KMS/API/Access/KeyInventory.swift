@@ -74,7 +74,7 @@ final class KeyInventory: Sendable {
 
     init(store: StateStore) { self.store = store }
 
-    /// The number of keys in the account, including the default keys.
+    /// The number of keys in the account, including the two default keys.
     func keyCount(_ basis: AccessBasis) throws(APIError) -> Int {
         try read(basis) { contents in
             if contents.keyUUIDs == nil { contents.keyUUIDs = Set(try store.keyUUIDs(of: basis.account)) }

@@ -52,8 +52,8 @@ extension KMS {
             try checkKeyType(input)
             let basis = try call.services.authorizer.rights(of: call).basis
             let inventory = call.services.keys.inventory
-            // The count includes the default keys.
-            guard try inventory.keyCount(basis) <= keysPerAccountMax else {
+            // The two default keys do not count against the limit.
+            guard try inventory.keyCount(basis) - 2 < keysPerAccountMax else {
                 throw APIError(
                     .limitExceeded,
                     "An account can have \(keysPerAccountMax) keys, those that are pending deletion included.")
