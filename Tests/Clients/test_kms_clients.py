@@ -11,12 +11,12 @@ import aws_encryption_sdk
 import botocore.session
 import pytest
 from aws_encryption_sdk.exceptions import DecryptKeyError
-from test_terraform_creates_and_destroys_a_key import terraform_for
 
 from support.keys import make_key
 from support.marks import LONG
 from support.programs import conda
 from test_awscli import AWS
+from test_terraform import terraform_for
 
 pytestmark = pytest.mark.about("kms")
 

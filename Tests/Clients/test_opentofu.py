@@ -7,12 +7,12 @@ import re
 from pathlib import Path
 
 import pytest
-from test_terraform_creates_and_destroys_a_key import terraform_for
 
 from support.functions import zipped
 from support.node import new_value
 from support.parameters import every, get, new_path, tags
 from support.programs import conda
+from test_terraform import terraform_for
 
 pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.real, pytest.mark.timeout(900)]
 

@@ -2,8 +2,8 @@ internal import ByteCodec
 
 /// A node's wrapped keys in their on-disk format. Nothing in the file is usable without a seal.
 ///
-///     magic | cluster id | seal kind | root key id | root key under the seal | number of keys | (reference | wrapped
-///     key) ...
+///     magic | cluster id | seal kind | root key id | root key under the seal | number of keys |
+///     (reference | wrapped key) ...
 ///
 /// Every field is prefixed with its length. Keys named `domain/<term>` are wrapped under the root key, all others under
 /// a domain key. The seal kind is `file` for a single ``SealKey``, or ``SealSlots/kind``.

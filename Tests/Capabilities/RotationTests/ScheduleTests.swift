@@ -101,7 +101,7 @@ struct ScheduleTests {
         cron(0 8 15W * ? *)         |     | Day-of-month
         cron(0 8 1 13 ? *)          |     | Month must be
         cron(0 8 ? * 0 *)           |     | Day-of-week
-        cron(0 8 ? * SUN#6 *)       |     | behind #
+        cron(0 8 ? * SUN#6 *)       |     | after #
         cron(0 8 30 2 ? *)          |     | No year
         rate(3 hours)               |     | from 4 hours
         rate(0 days)                |     | from 4 hours

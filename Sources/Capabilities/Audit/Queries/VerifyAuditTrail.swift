@@ -32,7 +32,7 @@ struct VerifyAuditTrail: AdminQuery {
     var nextToken: String?
 
     static func verdict(_ options: AdminQueryOptions) async throws -> TrailVerdict {
-        var transport = try options.connect()
+        let transport = try options.connect()
         var query = Self()
         while true {
             let answer = try await transport.send(query)

@@ -85,7 +85,7 @@ extension ParameterID {
     /// Validates the name of a parameter that PutParameter is to create.
     init(new input: String, _ call: Call) throws(APIError) {
         let text = input.trimmingSpaces
-        do throws(ParameterName.Fault) { self.init(account: call.account, name: try ParameterName(text)) } catch {
+        do throws(ParameterName.ParseError) { self.init(account: call.account, name: try ParameterName(text)) } catch {
             switch error {
             case .malformed: throw .malformedName
             case .notQualified: throw .invalid("Parameter name must be a fully qualified name.")

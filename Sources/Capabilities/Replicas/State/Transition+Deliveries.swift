@@ -16,12 +16,13 @@ import State
 ///     -------------------------------------  -----------------  -------------------  ------------------------------------
 ///     not there                              stored             stored               stored
 ///     a replica of R                         stored             stored               stored
-///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region, else
-///     `nameTaken` the same, superseded by R              `superseded`       stored               `superseded` the
-///     same, promoted from R's request    `detached`, or `takenOver` if this region took over the same, primary of a
-///     replica in R    R's replica is forgotten; see below     the higher ``PromotionRank`` stays primary another
-///     secret, of this region alone   `nameTaken`        replaced             `nameTaken` another secret, with or as a
-///     replica   `nameTaken`        `nameTaken`          `nameTaken`
+///     the same, a replica of a third region  `nameTaken`        stored if R took over from that region,
+///                                                               else `nameTaken`
+///     the same, superseded by R              `superseded`       stored               `superseded`
+///     the same, promoted from R's request    `detached`, or `takenOver` if this region took over
+///     the same, primary of a replica in R    R's replica is forgotten; see below     the higher rank stays primary
+///     another secret, of this region alone   `nameTaken`        replaced             `nameTaken`
+///     another secret, with or as a replica   `nameTaken`        `nameTaken`          `nameTaken`
 ///
 /// "The same" means a secret with the same ARN suffix. Once this region has taken over from R, ranks decide regardless
 /// of R's claim. Every "stored" and "replaced" also requires the account, a usable key and all values.

@@ -46,7 +46,7 @@ extension Expiry {
     /// Keys and other text may appear between the certificates (RFC 7468, section 2).
     private static func certificateExpiries(in text: UnsafeRawBufferPointer) -> [Expiry] {
         var found: [Expiry] = []
-        var rest: _ = text
+        var rest = text
         while let begin = rest.find(certificateBegin) {
             rest = UnsafeRawBufferPointer(rebasing: rest[begin.upperBound...])
             guard let end = rest.find("-") else { break }

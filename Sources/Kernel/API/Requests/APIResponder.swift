@@ -137,7 +137,9 @@ package final class APIResponder: Responder {
 
     /// Parses, authorizes and runs an upload. The ``UploadedMember`` stays undecoded until the operation runs, which is
     /// only after authorization.
-    private func parseUpload(_ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange)
+    private func parseUpload(
+        _ upload: Upload, of request: borrowing HTTPRequest, _ call: inout Call, _ exchange: Exchange
+    )
         -> Answer
     {
         do throws(APIError) {

@@ -15,7 +15,8 @@ import struct Raft.NodeID
 /// These encodings must never change, because later versions read the logs, states and snapshots on disk.
 @Suite("Golden encodings")
 struct GoldenTests {
-    private static let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad" // SHA-256 of "abc" (FIPS 180-4)
+    // SHA-256 of "abc" (FIPS 180-4)
+    private static let abc = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
     private static let time = Timestamp(millisecondsSince1970: 3)
 
     private static func hex(_ bytes: [UInt8]) -> String {

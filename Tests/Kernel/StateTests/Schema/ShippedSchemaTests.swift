@@ -107,7 +107,7 @@ struct ShippedSchemaTests {
     func followers() throws {
         #expect(
             try StoreFixture().store.secretObservers.map { "\(type(of: $0))" } == [
-                "RotationFollower", "ReplicasFollower",
+                "RotationSecretObserver", "ReplicasFollower",
             ])
     }
 }

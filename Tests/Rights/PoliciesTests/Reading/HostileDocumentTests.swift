@@ -52,7 +52,8 @@ struct HostileDocumentTests {
             let document = Self.mutated(Self.documents.randomElement(using: &generator) ?? "", &generator)
             for use in [PolicyUse.identity, .resource, .trust] {
                 _ = try? Policy(document, for: use) // most are refused
-                guard let policy = try? Policy(stored: document, for: use) else { continue } // some cannot be parsed at all
+                // Some documents cannot be parsed at all.
+                guard let policy = try? Policy(stored: document, for: use) else { continue }
                 readCount += 1
                 _ = policy.isPublic
                 let value = Self.texts.randomElement(using: &generator) ?? ""

@@ -9,8 +9,8 @@ package import State
 /// attributes that policies evaluate. Since ``FeatureLevel/v0_9``.
 ///
 ///     request:   list of (account | name)
-///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function), for as many
-///     names as fit
+///     response:  list of optional (suffix | primary region | type | tags | policy | rotation function),
+///                for as many names as fit
 package enum OccupantsQuery {
     package static func encodeRequest(_ keys: [SecretKey]) -> SecretBytes {
         var bytes: [UInt8] = []
