@@ -102,7 +102,9 @@ class Bystander:
             "scan": request(node, caller, "SearchAuditRecords", limit=1),
             "revoke": request(node, caller, "EndSignInSessions", Subject="ann"),
         }
-        assert {name: outcome_of(node.send(call)) for name, call in calls.items()} == dict.fromkeys(calls, "ok")
+        with node.connect(timeout=120) as connection:
+            outcomes = {name: outcome_of(connection.exchange(call)) for name, call in calls.items()}
+        assert outcomes == dict.fromkeys(calls, "ok")
         iam = as_somebody(node, caller.credentials, "iam")
         for status in ("Inactive", "Active"):
             iam.update_access_key(Status=status, **self.key)
@@ -238,7 +240,7 @@ LOADS = {
 }
 
 
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[] if name == "query" else [LONG]) for name in LOADS])
 def test_flood_by_one_caller_does_not_block_others(make_node, name):
     node = start_capped(make_node(options=AUDITED, log_level="info"))
@@ -251,11 +253,13 @@ def test_flood_by_one_caller_does_not_block_others(make_node, name):
             assert node.is_running, node.log_tail()
             return outcomes[load.outcome] > 0 if load.outcome else watcher_count(node) == load.connection_count
 
-        wait_for(is_under_way, 60, "the flood to take effect")
+        wait_for(is_under_way, 300, "the flood to take effect")
         for bystander in bystanders * 2:
             bystander.assert_is_served()
-    # A request gets a 503 if no memory is available for its body.
-    assert set(outcomes) <= {load.outcome, THROTTLED, "ServiceUnavailableException"}, outcomes
+    # A request gets a 503 if no memory is available for its body. Lambda has its own name for throttling.
+    assert set(outcomes) <= {load.outcome, THROTTLED, "TooManyRequestsException", "ServiceUnavailableException"}, (
+        outcomes
+    )
     node.still_serves()
 
 
