@@ -89,7 +89,7 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     wrong = shares[0][:-1] + ("A" if shares[0][-1] != "A" else "B")
     for share, reason in (
         (shares[2], "entered already"),
-        (old[0], "another set"),
+        (old[0], "belongs to another cluster"),
         (wrong, "wrong character"),
         (shares[0][:-1], "this has 55"),
     ):
@@ -252,7 +252,9 @@ def test_key_rotation_needs_no_available_seal(single_node, kms, tmp_path):
 
     stdout_of(operator(single_node, "snapshot", "save", tmp_path / "after"))
     stdout_of(run("operator", "snapshot", "inspect", tmp_path / "after", shares=shares))
-    assert "another set" in refusal(run("operator", "snapshot", "inspect", tmp_path / "after", shares=old))
+    assert "belongs to another cluster" in refusal(
+        run("operator", "snapshot", "inspect", tmp_path / "after", shares=old)
+    )
     restoring = ("snapshot", "restore-secret", "kept", "--from", tmp_path / "before", "--as", "again")
     assert "before the keys were rotated" in refusal(operator(single_node, *restoring))
     stdout_of(operator(single_node, *restoring, shares=old))
