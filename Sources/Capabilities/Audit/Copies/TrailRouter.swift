@@ -21,8 +21,8 @@ struct TrailRouter<Step: ReadingStep> {
     /// - Parameter original: Runs the step on the node that wrote the chain.
     func step(in key: UInt64, original: () async throws -> Step) async throws -> Step {
         var step = try await bestStep(in: key, original: original)
-        if step.hasDamage == true {
-            // Copies change hands after a removal, so the cached list of holders may lack an intact one.
+        if step.hasDamage == true, copier.nodeRecords.first(where: { $0.id.raw == key })?.state != .active {
+            // Copies move to other nodes after a removal, so the cached list of holders may lack an intact one.
             await copier.refreshHoldings()
             step = try await bestStep(in: key, original: original)
         }
