@@ -59,6 +59,9 @@ def test_a_deny_on_the_source_identity_matches_an_address_in_any_case(first, scr
     role = create_role(first, scripted, CHAIN)
     allowed = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": "Ann@Example.org"}})
     denied = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": address}})
+    condition = {"StringEquals": {"sts:SourceIdentity": address}}
+    guarded = create_role(first, scripted, trust_statement(scripted, condition, "Deny"))
+    assert {role, guarded} & set(role_page(first, scripted, person).roles) == {role}
     for client in session_clients(first, scripted, person, role):
         assert [outcome(client.get_secret_value, SecretId=arn) for arn in (allowed, denied)] == ["ok", DENIED]
 

@@ -83,7 +83,8 @@ package struct RoleTrustCheck: RequestOrigin {
         switch key {
         case .known(.signIn), .known(.multiFactorAuthAge), .other: return facts.value(key, at: now)
         case .known(.multiFactorAuthPresent): return .flag(person.hasSecondFactor)
-        case .known(.roleSessionName), .known(.requestedSourceIdentity): return .text(person.name)
+        case .known(.roleSessionName), .known(.requestedSourceIdentity):
+            return facts.conditionValue(ofName: person.name)
         case .known(.federatedProvider): return .text(identity.provider)
         case .known(.roleAuthorizedByProvider): return .flag(person.listedRoles?.contains(role.arn) ?? false)
         case .known(.resourceAccount): return .text(role.account.description)

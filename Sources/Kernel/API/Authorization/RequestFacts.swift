@@ -40,6 +40,12 @@ package struct RequestFacts<Origin: RequestOrigin> {
 
     package func value(_ key: ConditionKey) -> ContextValue? {
         switch key {
+        case .known(.requestedSourceIdentity):
+            if let person = rights.person, case .text(let name)? = input(key) {
+                person.conditionValue(ofName: name)
+            } else {
+                input(key)
+            }
         case .known(let known): value(known) ?? input(key)
         case .principalTag(let name): rights.tags[name].map { .text($0) }
         case .resourceTag: if let resource { resource.value(key) } else { input(key) }
@@ -67,7 +73,7 @@ package struct RequestFacts<Origin: RequestOrigin> {
         case .multiFactorAuthPresent: return principal.session.map { .flag($0.signIn?.hasSecondFactor ?? false) }
         case .signIn, .multiFactorAuthAge: return rights.person?.value(.known(key), at: call.now)
         case .sourceIdentity:
-            return principal.session?.sourceIdentity.map { rights.person?.sourceIdentity(named: $0) ?? .text($0) }
+            return principal.session?.sourceIdentity.map { rights.person?.conditionValue(ofName: $0) ?? .text($0) }
         case .federatedProvider: return principal.session?.webIdentity.map { .text($0.provider) }
         case .principalIsAWSService, .viaAWSService: return .text("false")
         case .resourceAccount: return resource?.value(.known(key)) ?? .text(principal.account)

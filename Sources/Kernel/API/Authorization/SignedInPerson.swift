@@ -21,8 +21,9 @@ package struct SignedInPerson: Sendable {
         self.secondFactorAt = secondFactorAt
     }
 
-    /// The value of `aws:SourceIdentity`. A verified address is stored in lower case, so it must match in any case.
-    func sourceIdentity(named name: String) -> ContextValue {
+    /// The value of a condition key that holds the session name, such as `aws:SourceIdentity`. A verified address is
+    /// stored in lower case, so it must match in any case.
+    package func conditionValue(ofName name: String) -> ContextValue {
         let address = ContextValue.address(name, isVerified: true)
         return claims["email"] == address ? address : .text(name)
     }

@@ -16,7 +16,8 @@ extension PolicyReader {
                 guard !key.name.isEmpty else { throw failure(.malformed(.condition)) }
                 if !use.hasPrincipals, !key.name.contains(":") { recordViolation(.noVendor) }
                 let written = try readValues(key.value)
-                let isAddress = [":email", ":domain"].contains(where: key.name.lowercased().hasSuffix)
+                let addressKeys = [":email", ":domain", ":sourceidentity", ":rolesessionname"]
+                let isAddress = addressKeys.contains(where: key.name.lowercased().hasSuffix)
                 let addresses = isAddress ? compile(written.map { $0.lowercased() }, for: comparison.comparison) : nil
                 conditions.append(
                     Condition(
