@@ -64,7 +64,6 @@ struct FileRepair {
                 trail.closeNewestFile()
                 let (action, damage, loss) = Verification.acceptance
                 try await recordEvent(action, [isOfAnchor ? loss : damage: "\(record)"], in: trail)
-                if !isOfAnchor { trail.damage.recordAccepted(lossesAt: [record]) }
                 trail.requestCheck()
             } else {
                 let copy = try copier.copy(of: chain)

@@ -55,7 +55,7 @@ package final class TrailCopy: Sendable {
         state.withLock {
             ChainReader(
                 directory: directory, first: $0.mark.first, head: $0.head, isCopy: true,
-                acceptedLosses: Set($0.mark.accepted))
+                lossesAcceptedInCopy: $0.mark.accepted)
         }
     }
 

@@ -14,8 +14,8 @@ package struct ChainReader: Sendable {
     /// Whether summaries may be used to skip files. A file that was tampered with before compression has a summary of
     /// the tampered records.
     var trustsSummaries = true
-    /// The first record of each loss that an operator has accepted. A loss extends to the end of its file.
-    var acceptedLosses: Set<UInt64> = []
+    /// The first record of each loss that an operator has accepted for this copy alone.
+    var lossesAcceptedInCopy: [UInt64] = []
 
     /// Lists the files, oldest first.
     func files() throws -> [TrailFile] {
@@ -31,7 +31,7 @@ package struct ChainReader: Sendable {
         let head = ChainHead(count: last, link: ChainHead.empty.link)
         return ChainReader(
             directory: directory, first: first, head: head, isCopy: isCopy, trustsSummaries: trustsSummaries,
-            acceptedLosses: acceptedLosses)
+            lossesAcceptedInCopy: lossesAcceptedInCopy)
     }
 
     /// Returns the chain head at `record`, as authenticated by that record or the next. Nil if both are damaged or
@@ -54,8 +54,6 @@ package struct ChainReader: Sendable {
 
 extension Trail {
     package var reader: ChainReader {
-        ChainReader(
-            directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown,
-            acceptedLosses: damage.acceptedLosses)
+        ChainReader(directory: directory, first: 1, head: head, trustsSummaries: !damage.isKnown)
     }
 }

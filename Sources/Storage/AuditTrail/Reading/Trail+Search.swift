@@ -118,7 +118,9 @@ extension ChainReader {
         let files = try files()
         let oldest = files.first?.first ?? count + 1
         let isStartMissing = isCopy && oldest > first && (isBackward ? start >= first : start < oldest)
-        var hasAcceptedLoss = isStartMissing && acceptedLosses.contains(first)
+        // Read only when the step meets damage. If they cannot be read, the damage is reported.
+        lazy var accepted = (try? acceptedLosses()) ?? []
+        var hasAcceptedLoss = isStartMissing && accepted.contains(first)
         var hasDamage = isStartMissing && !hasAcceptedLoss
         func ending(at next: UInt64, isLast: Bool = false) -> ScanEnd {
             ScanEnd(next: next, isLast: isLast, hasDamage: hasDamage, hasAcceptedLoss: hasAcceptedLoss)
@@ -134,7 +136,7 @@ extension ChainReader {
                 /// Call when the expected record is damaged or missing. Returns whether the step must stop before that
                 /// record.
                 func endsBeforeDamage() -> Bool {
-                    if acceptedLosses.contains(where: { file.first <= $0 && $0 <= expected }) {
+                    if accepted.contains(where: { file.first <= $0 && $0 <= expected }) {
                         hasAcceptedLoss = true
                         return false
                     }

@@ -115,15 +115,14 @@ package struct Verification: Codable, Sendable {
                 addFinding(anchor.count, "this record or an earlier one does not match the cluster's anchor", in: name)
             }
             guard let action = frame.fields[.action] else { return }
-            func number(_ name: String) -> UInt64? {
-                frame.fields[.detail].flatMap {
-                    $0.text.hasPrefix(name) ? UInt64($0.text.dropFirst(name.count + 1)) : nil
-                }
+            if action.equals(Retention.action) {
+                deletedThrough = max(deletedThrough, frame.number(inDetail: Retention.detail) ?? 0)
             }
-            if action.equals(Retention.action) { deletedThrough = max(deletedThrough, number(Retention.detail) ?? 0) }
             guard action.equals(Self.acceptance.action) else { return }
-            if let record = number(Self.acceptance.damage) { accept(record) }
-            if let record = number(Self.acceptance.loss) { acceptedLosses = (acceptedLosses ?? []) + [record] }
+            if let record = frame.number(inDetail: Self.acceptance.damage) { accept(record) }
+            if let record = frame.number(inDetail: Self.acceptance.loss) {
+                acceptedLosses = (acceptedLosses ?? []) + [record]
+            }
         }
         guard reached.count == file.last else {
             // A file's range extends to the next existing file, so the records may belong to a file that is missing.
@@ -154,7 +153,6 @@ extension Trail {
     package func verify(_ verification: Verification) throws -> Verification {
         var verification = verification
         try deletionLock.withLock { _ in try verification.advance(in: reader) }
-        damage.recordAccepted(lossesAt: verification.accepted ?? [])
         return verification
     }
 
@@ -163,5 +161,31 @@ extension Trail {
     package func loss(against anchor: ChainHead) throws -> ClosedRange<UInt64>? {
         if anchor == .empty { return nil }
         return try reader.head(at: anchor.count) == anchor ? nil : min(atStartup.count + 1, anchor.count)...anchor.count
+    }
+}
+
+extension ChainReader {
+    /// The first record of each loss that an operator has accepted. A loss extends to the end of its file.
+    ///
+    /// The chain itself records the acceptance, so it also holds for copies that were made later.
+    func acceptedLosses() throws -> Set<UInt64> {
+        var query = AuditQuery()
+        query.require(Verification.acceptance.action, in: .action)
+        var losses = Set(lossesAcceptedInCopy)
+        for file in try files() where try directory.summary(of: file).map(query.mayMatch) ?? true {
+            try directory.content(of: file).withReadableFrames(directory.key) { frames, _ in
+                for frame in frames where query.matches(frame) && frame.isAuthentic(directory.key) {
+                    if let record = frame.number(inDetail: Verification.acceptance.damage) { losses.insert(record) }
+                }
+            }
+        }
+        return losses
+    }
+}
+
+extension RecordFrame {
+    /// Returns N if the record's detail is `name=N`.
+    fileprivate func number(inDetail name: String) -> UInt64? {
+        fields[.detail].flatMap { $0.text.hasPrefix(name) ? UInt64($0.text.dropFirst(name.count + 1)) : nil }
     }
 }

@@ -9,7 +9,6 @@ package final class KnownDamage: Sendable {
         var isKnown = false
         var isReportedSinceCheckBegan = false
         var isCheckWanted = true
-        var acceptedLosses: Set<UInt64> = []
     }
 
     private let state = Mutex(State())
@@ -17,10 +16,6 @@ package final class KnownDamage: Sendable {
     package var isKnown: Bool { state.withLock { $0.isKnown } }
     /// Whether a check of all files is due. Also true before the first check.
     package var isCheckWanted: Bool { state.withLock { $0.isCheckWanted } }
-    /// The first record of each loss that an operator has accepted. Empty before the first check has ended.
-    var acceptedLosses: Set<UInt64> { state.withLock { $0.acceptedLosses } }
-
-    package func recordAccepted(lossesAt records: [UInt64]) { state.withLock { $0.acceptedLosses.formUnion(records) } }
 
     package func beginCheck() {
         state.withLock {
