@@ -36,8 +36,8 @@ package enum Answer: Sendable {
     case now(HTTPResponse)
     /// Available later, from any event loop. A failure becomes a 500 that does not reveal the reason.
     case later(EventLoopFuture<HTTPResponse>)
-    /// Built on the request's event loop when a shared future completes, successfully or not. Saves each response a
-    /// future of its own.
+    /// Built on the request's event loop when a shared future completes, successfully or not. Avoids allocating a
+    /// future per response.
     case after(EventLoopFuture<Bool>, @Sendable (_ isDone: Bool) -> HTTPResponse)
     /// Like `after`, but the responder resumes when the future completes, and may have to wait again.
     case resumeAfter(EventLoopFuture<Void>, @Sendable (_ failure: (any Error)?) -> Answer)

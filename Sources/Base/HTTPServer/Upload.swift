@@ -14,7 +14,7 @@ package final class Upload: @unchecked Sendable {
     private static let stepByteCount = 256 << 10
 
     package let byteCount: Int
-    /// See ``Responder/reserveUpload(_:bodyByteCount:)``.
+    /// Gives the body priority for memory; nil if none was granted. See ``Responder/reserveUpload(_:bodyByteCount:)``.
     package internal(set) var reservation: (any Sendable)?
     private let share: InputBudget.Share
     /// Address space reserved for the whole body; only the first `capacity` bytes are backed by memory. Nil once the

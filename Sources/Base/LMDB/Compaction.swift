@@ -16,8 +16,8 @@ public struct Compaction {
 
     /// Limits transaction size, since LMDB keeps an open transaction's pages in memory.
     private static let batchByteCount = 8 << 20
-    /// The approximate maximum number of changed rows copied while writers are blocked, unless rows change faster than
-    /// they can be copied.
+    /// Catch-up ends once a round copies at most this many changed rows, or after `roundsMax` rounds. Writers are then
+    /// blocked for the final copy.
     private static let finalChangesMax = 2_000
     private static let roundsMax = 20
 

@@ -55,7 +55,7 @@ package struct DataDirectory: Sendable {
     package var newStateDirectory: String { path + "/state.new" }
     /// The state that the last repair replaced.
     package var damagedStateDirectory: String { path + "/state.damaged" }
-    /// See ``DamageRecord``.
+    /// Records that the node found its state damaged, and how it was repaired. See ``DamageRecord``.
     package var damageFile: String { path + "/state-damage" }
     /// Created by a crash inside a transaction, and kept until the next start has determined the cause.
     package var crashMarkerFile: String { path + "/state-crash" }

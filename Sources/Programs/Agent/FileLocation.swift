@@ -24,8 +24,8 @@ struct FileLocation {
     /// The path as the operator wrote it.
     let path: String
     let name: String
-    /// A symbolic link in the path with which another user could redirect a write to a location that this user may not
-    /// write to.
+    /// A symbolic link in the path whose owner could use it to redirect the agent's write to a location that the owner
+    /// cannot write to.
     let untrustedLink: (path: String, owner: uid_t)?
     private let directory: PathDescriptor
     private let file: PathDescriptor?

@@ -34,8 +34,8 @@ protocol DatabaseSession {
     /// Fails if `setOwnPassword` or `retireOldPassword` would fail. Changes nothing.
     func dryRunSetOwnPassword() throws(Failure) -> Notes
 
-    /// In an administrator's session, ensures that `other` exists, has its new password, and matches `model`'s user.
-    /// Completes any work that an earlier call left unfinished.
+    /// In an administrator's session, creates the user `other` if needed, sets its new password, and gives it the same
+    /// privileges as `model`'s user. Completes any work that an earlier call left unfinished.
     func prepare(_ other: Login, like model: Self) throws(Failure) -> Notes
 
     /// Fails if `prepare` would fail. Changes nothing.

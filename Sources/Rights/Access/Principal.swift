@@ -45,7 +45,7 @@ package final class Principal: Equatable, Sendable {
     package let ownerID: String
     /// Whether ``ownerID`` identifies a role.
     package let isInRole: Bool
-    /// See ``Session/runnerClaim``.
+    /// The runner's lease that a rotation function's session ends with. See ``Session/runnerClaim``.
     package let runnerClaim: Session.RunnerClaim?
 
     /// - Parameter partition: The partition to use in the ARN.

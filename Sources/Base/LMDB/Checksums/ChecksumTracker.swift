@@ -97,8 +97,8 @@ final class ChecksumTracker: @unchecked Sendable {
         committedContent.store(contentChecksum, ordering: .relaxed)
     }
 
-    /// Reports a status that only a damaged file can cause, and maps it to `MDB_CORRUPTED`. Returns any other status
-    /// unchanged.
+    /// If `status` indicates a damaged file, sets `hasSeenDamage`, calls `onDamage` and returns `MDB_CORRUPTED`.
+    /// Returns any other status unchanged.
     @inline(never)
     func reportIfDamage(_ status: Int32) -> Int32 {
         guard

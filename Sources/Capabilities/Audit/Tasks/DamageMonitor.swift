@@ -39,7 +39,8 @@ struct DamageMonitor: Sendable {
         } while (try? await Task.sleep(for: .seconds(1))) != nil
     }
 
-    /// - Parameter isThrottled: False if somebody is waiting for the finding to clear, such as after a repair.
+    /// - Parameter isThrottled: Whether to sleep between verification steps. False if an operator is waiting for the
+    ///   damage warning to clear, such as after a repair.
     private func findsDamage(isThrottled: Bool) async throws -> Bool {
         var check = Verification(against: try store.auditAnchor(of: node).head)
         while true {

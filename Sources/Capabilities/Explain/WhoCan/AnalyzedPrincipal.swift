@@ -33,8 +33,8 @@ struct AnalyzedPrincipal: RequestOrigin {
     let rights: CallerRights
     let now: Timestamp
     let region: String
-    /// Set for a principal of the analyzed account. Nil for a stand-in, such as one from another account, whose
-    /// policies are not read.
+    /// Set for a principal of the analyzed account. Nil for a placeholder principal, such as one in another account,
+    /// whose policies are not read.
     var localCaller: QueriedCaller?
     /// Set if the principal is a role in the analyzed account.
     var role: Role?
@@ -63,7 +63,7 @@ struct AnalyzedPrincipal: RequestOrigin {
         }
     }
 
-    /// - Parameter resourcePolicy: How sentences refer to the resource's policy.
+    /// - Parameter resourcePolicy: The resource policy's display name in explanations.
     func reasons(_ evaluation: ConditionalAccess, resourcePolicy: String) -> AccessReasons {
         AccessReasons(
             evaluation,

@@ -6,10 +6,10 @@ protocol IAMRequest: Sendable {
     /// Reads every member once, with its shape.
     init(reading members: inout IAMMembers)
 
-    /// See ``Operation/condition(_:of:)``.
+    /// Returns the request's value for a policy condition key. See ``Operation/condition(_:of:)``.
     func condition(_ key: ConditionKey) -> ContextValue?
 
-    /// See ``Operation/additionalPermissions(_:_:)``.
+    /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
     func additionalRights(_ call: Call) -> [RequiredPermission]
 }
 

@@ -22,7 +22,8 @@ extension StateTables {
 extension TableDescription {
     /// Row kind, account, name -> sealed record of a KMS key, an alias or a grant.
     package static let keys = TableDescription("keys", snapshotOrder: 23, sweep: .sealed(.keys), verify: nil)
-    /// Key generation reference -> its material, wrapped by the keyring for that reference and then sealed.
+    /// Maps a version of a KMS key (``KeyGeneration/reference``) to its key material. The keyring wraps the material
+    /// with that reference as context, and the row is then encrypted.
     static let keyMaterial = TableDescription(
         "keyMaterial", snapshotOrder: 24,
         sweep: .sealed(.keyMaterial) { row, key, step in try step.rewrap(material: row, at: key) },

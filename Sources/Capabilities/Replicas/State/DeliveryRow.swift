@@ -122,7 +122,7 @@ package struct PendingDelivery: Sendable {
     var position: UInt64
     /// Whether this delivery completes the secret, so that no further part follows.
     var isWhole = true
-    /// See ``SecretReplication/Replica/request``.
+    /// The primary's log index at which the replica was requested. See ``SecretReplication/Replica/request``.
     var request: UInt64
     /// The new ``SecretReplication/Replica/valuesThrough`` after a successful delivery.
     var valuesThrough: UInt64?

@@ -13,7 +13,7 @@ package struct RegionMembers: Equatable, Sendable {
         self.removedAt = removedAt
     }
 
-    /// Whether a node is a known member, or may have joined since: its certificate was issued after the last removal.
+    /// Accepts a listed node, or any node whose certificate was issued at or after the last removal of a member.
     ///
     /// - Parameter time: When the node's certificate was issued, in seconds since 1970.
     package func admits(_ node: NodeID, issuedAt time: Int64) -> Bool {

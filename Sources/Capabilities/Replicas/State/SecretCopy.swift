@@ -30,7 +30,7 @@ package struct SecretCopy<Value: Sendable>: Sendable {
 
     /// The primary's content, and the terms on which it is replicated.
     package struct Content: Sendable {
-        /// See ``SecretReplication/Replica/request``.
+        /// The primary's log index at which the replica was requested. See ``SecretReplication/Replica/request``.
         var request: UInt64
         var claim: SecretReplication.Claim
         /// The primary's ``PromotionRank/promotion``.
@@ -98,7 +98,7 @@ extension SecretCopy.Version: Equatable where Value: Equatable {}
 /// A value as encrypted for the replica's region.
 package struct ReplicaValue: Equatable, Sendable {
     package var value: EncryptedValue
-    /// See ``NewVersion/fingerprint``.
+    /// The version's keyed hash, which distinguishes a retry from a reused token. See ``NewVersion/fingerprint``.
     package var fingerprint: Digest
     /// Extracted by the node that encrypted the value for the replica. The primary's region does not send it.
     package var expiry: Expiry?

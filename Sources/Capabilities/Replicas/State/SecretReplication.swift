@@ -62,7 +62,7 @@ package enum SecretReplication: Equatable, Sendable {
         package var region: String
         /// The primary's ``Replica/request`` for this replica.
         var request: UInt64
-        /// See ``PromotionRank``.
+        /// The number of the promotion that gave `region` its role; 0 if the role never moved. See ``PromotionRank``.
         var promotion: UInt32 = 0
         /// The primary's other replicas. They follow whichever replica takes over.
         var siblings: [ReplicaRequest.Target] = []

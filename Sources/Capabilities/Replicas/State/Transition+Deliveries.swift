@@ -47,8 +47,8 @@ extension Transition {
             }
             guard mutation.level >= .v0_6 || DefaultKey.isNamed(by: content.kmsKeyID) else { return .keyNotFound }
             if let allowed = content.replaces, let found, replication?.isReplica(of: region) != true {
-                // The overwrite was authorized against another secret, other tags or another policy. The primary's
-                // region must authorize it again.
+                // Reject the overwrite if the local secret was replaced, or its tags or policy changed, after
+                // authorization. The primary's region must then authorize it again.
                 guard try store.protection(of: found, in: txn).identity == allowed else { return .incomplete }
             }
             if let found, found.suffix == copy.secret.suffix,
@@ -83,7 +83,7 @@ extension Transition {
                 }) == true
             else { break }
             try forgetReplica(of: found, in: region, &replication, in: &txn)
-            // If the promoted secret was deleted, a later delivery may have recreated the replica.
+            // Queue a removal, in case a delivery recreated the replica after it was promoted and deleted.
             try enqueueDelivery(region, .removed, of: found.number, key, found.suffix, in: &txn)
         case .wanted:
             guard let found, found.suffix == copy.secret.suffix, replication != nil else { return missingReplicaResult }
@@ -109,8 +109,8 @@ extension Transition {
         guard let replicaIndex = replicas.firstIndex(where: { $0.region == region }) else {
             return missingReplicaResult
         }
-        // No need to resend: a restored region has a new history ID, which already triggers a comparison of all its
-        // replicas.
+        // Skip an in-sync replica with no pending delivery. If its region lost it in a restore from backup, that
+        // region's new history ID already triggers a comparison of all its replicas.
         if mutation.level >= .v0_6, replicas[replicaIndex].status == .inSync,
             try store.deliveryRow(to: region, record.number, in: txn) == nil
         {
@@ -123,8 +123,8 @@ extension Transition {
         return .done
     }
 
-    /// Resolves the conflict when `region` sends a secret as its primary, but the local secret is not a replica: one or
-    /// both sides have been promoted.
+    /// Resolves the conflict when `region` claims to be the secret's primary, but the local secret is not a replica,
+    /// because one or both sides have been promoted.
     ///
     /// - Returns: The result of the delivery, or nil if the conflict does not prevent storing the secret.
     private mutating func resolvePrimaryConflict(
@@ -207,14 +207,14 @@ extension Transition {
         switch try setReplicaKey(of: &record, by: content, in: txn) {
         case .usable(let id): keyID = id
         case .unusable(let result):
-            // A revocation must take effect even while the key is unusable.
+            // Apply policy and tag changes even if the KMS key is unusable, so that access can be revoked.
             if mutation.level >= .v0_9, let former { try setProtection(content.protection, of: former, in: &txn) }
             return result
         }
         guard try hasAllValues(content.versions, with: known, under: keyID, in: txn) else {
-            // After a change of the replica's KMS key, the primary sends all values again. Values that are sent in
-            // advance carry no `KmsKeyId`, and are encrypted under the key of the stored record. So store the new key
-            // now.
+            // After a change of the replica's KMS key, the primary sends all values again. Save the new key ID now,
+            // because values that arrive before the metadata carry no `KmsKeyId` and are encrypted under the stored
+            // record's key.
             if mutation.level >= .v0_6, former != nil, record != known {
                 try save(&record, replacing: SecretSortKeys(known), in: &txn)
             }
@@ -231,8 +231,8 @@ extension Transition {
             }
             _ = takeResourceNumber()
         } else {
-            // Keep local versions that may exist nowhere else, except after a rejoin, where the operator has already
-            // decided.
+            // Keep local versions that may exist nowhere else, unless the operator has just demoted this former primary
+            // with `rejoin`, and chose then whether to keep them.
             let isAtRisk =
                 hasPrimaryMoved || isSuperseded
                 ? content.isMissingVersion(of: known)

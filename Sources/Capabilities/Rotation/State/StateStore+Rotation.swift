@@ -8,7 +8,7 @@ package struct RotationReport: Sendable {
     package let record: SecretRecord
     package let rotation: SecretRotation
     package let invocation: Invocation?
-    /// See ``RestorePause``.
+    /// Whether all rotations are paused because the cluster was restored. See ``RestorePause``.
     package let isClusterPaused: Bool
 }
 
@@ -48,8 +48,8 @@ extension StateStore {
 
     /// Returns an account's secrets whose rotation is failing, stuck or overdue, in that order.
     ///
-    /// - Returns: The secrets, and whether any were left out because they exceed `limit` or their name is unknown; see
-    ///   ``rotationWithARN(row:of:in:)``.
+    /// - Returns: The secrets, and whether any were left out because they exceed `limit` or their ARN cannot be
+    ///   resolved, which takes a scheduled alarm or an invocation; see ``rotationWithARN(row:of:in:)``.
     func secretsWithRotationProblems(of account: AccountID, at now: Timestamp, limit: Int) throws -> (
         secrets: [SecretARN], hasMore: Bool
     ) {

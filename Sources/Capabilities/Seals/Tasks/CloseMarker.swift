@@ -5,8 +5,9 @@ package import Operator
 internal import Synchronization
 internal import Telemetry
 
-/// Persists whether an operator has closed this node. A one-line file in the data directory holds the status, and the
-/// number of the latest cluster close that the status accounts for:
+/// Persists whether this node is closed to clients by `conclave operator close`. Each such command (a "close") has a
+/// number. A one-line file in the data directory holds the status, and the number up to which closes have been applied
+/// or overridden:
 ///
 /// `conclave-closing-1 closed|open NUMBER`
 ///
@@ -31,7 +32,7 @@ package struct CloseMarker: Sendable {
 
     package func close(_ number: UInt64) throws(CommandFailure) { try write("closed", number) }
 
-    /// Marks the node as open. This also overrides any earlier close that the node has not learned of yet.
+    /// Marks the node as open as of now, so that an older close command is ignored if it reaches the node later.
     func open() throws(CommandFailure) { try write("open", Self.currentCloseNumber) }
 
     /// Lowers the number stored for an open node. A number from a clock that ran ahead would otherwise override future

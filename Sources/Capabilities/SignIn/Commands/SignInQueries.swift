@@ -41,7 +41,7 @@ struct ListSignInSessions: AdminQuery {
     struct Answer: Codable, PagedAnswer, Sendable {
         var sessions: [SignInSessionSummary]
         var nextToken: String?
-        /// See ``Viewer/limitNotice``.
+        /// Tells the caller that the response omits data that they may not see. See ``Viewer/limitNotice``.
         var notice: String?
     }
 

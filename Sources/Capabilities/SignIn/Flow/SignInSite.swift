@@ -10,8 +10,8 @@ internal import Telemetry
 final class SignInSite: Site {
     private enum Route {
         case describe, authorize, callback, choose, token, revoke
-        /// A GET of the confirmation page. The code is only shown in response to the form, so that no link can show
-        /// someone else's code.
+        /// A GET of the confirmation page. The authorization code is shown only after a POST, so that a link cannot
+        /// show another user's code.
         case noCode
 
         init?(_ method: String, _ path: String) {

@@ -6,9 +6,9 @@ internal import State
 /// The permissions that a caller needs for a call.
 package struct AccessRequirement: Sendable {
     package let action: Action
-    /// See ``Operation/additionalPermissions(_:_:)``.
+    /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
     package var additionalPermissions: [RequiredPermission] = []
-    /// See ``Operation/condition(_:of:)``.
+    /// Returns the request's value for a policy condition key. See ``Operation/condition(_:of:)``.
     var condition: @Sendable (ConditionKey) -> ContextValue? = { _ in nil }
     package let isReadOnly: Bool
     /// Whether authorization may use this node's state without waiting for the read barrier. The call's ``Permit`` must

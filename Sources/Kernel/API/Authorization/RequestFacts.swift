@@ -98,7 +98,8 @@ extension Session.WebIdentity {
         return claim == "sub" ? .text(subject) : claim == "aud" ? .text(audience) : nil
     }
 
-    /// See ``Policies/Issuer/claim(askedBy:)``.
+    /// Returns the name of the token claim that a condition key refers to. See
+    /// ``Policies/Issuer/claim(referencedBy:)``.
     package func claim(askedBy key: ConditionKey) -> String? { Issuer(provider: provider)?.claim(referencedBy: key) }
 }
 

@@ -22,7 +22,7 @@ final class Exchange: @unchecked Sendable {
     @exclusivity(unchecked) var staleRead: StaleRead?
     /// The audit record. Set once the caller is known, if the node audits calls.
     @exclusivity(unchecked) var audit: AuditRecordBuilder?
-    /// See ``Operation/isEmptyPoll(_:)``.
+    /// Whether the response only says that there is no work. See ``Operation/isEmptyPoll(_:)``.
     @exclusivity(unchecked) var isEmptyPoll = false
 
     init(_ request: borrowing HTTPRequest) {

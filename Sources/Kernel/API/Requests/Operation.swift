@@ -104,9 +104,9 @@ extension Operation {
 /// A call whose input is parsed, and that is ready to be authorized.
 struct PreparedCall: Sendable {
     let resource: Resource
-    /// See ``Operation/condition(_:of:)``.
+    /// Returns the request's value for a policy condition key. See ``Operation/condition(_:of:)``.
     let condition: @Sendable (ConditionKey) -> ContextValue?
-    /// See ``Operation/additionalPermissions(_:_:)``.
+    /// The permissions required besides the operation's action. See ``Operation/additionalPermissions(_:_:)``.
     let additionalPermissions: [RequiredPermission]
     /// Runs the operation. Receives the call once its ``Call/resource`` is set and its caller is authorized.
     let perform: @Sendable (Call) throws(APIError) -> Reply<ByteBuffer>

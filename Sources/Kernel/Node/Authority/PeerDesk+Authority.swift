@@ -11,7 +11,7 @@ internal import State
 /// restarted node resumes where it stopped.
 extension PeerDesk {
     struct AuthorityProgress {
-        /// See ``NodeStatus/authorityThrough``.
+        /// The log index at which the CA rotation phase began, once this node has done its part of that phase.
         var completedPhaseIndex: UInt64?
         var isUpdatingClients = false
     }

@@ -21,7 +21,7 @@ extension PeerDesk {
     /// - Throws: If the hold cannot be persisted. In that case nothing changes.
     func setHold(_ isHeld: Bool) throws { try changeHold { try $0.setHeld(isHeld) } }
 
-    /// Merges the hold that a peer reports. A peer that runs the first release reports nil.
+    /// Merges the upgrade hold that a peer reports. `other` is nil if the peer runs release 0.1.0.
     func mergeHold(_ other: UpgradeHold?) {
         guard let other else { return }
         let former = hold.latest

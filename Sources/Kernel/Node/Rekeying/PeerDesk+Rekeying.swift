@@ -15,7 +15,7 @@ extension PeerDesk {
         (try? store.rekeying()).flatMap { $0.since <= node.applier.removableIndex ? $0 : nil }
     }
 
-    /// See ``NodeStatus/rekeyedThrough``.
+    /// The log index at which the current rekeying phase began; nil until this node has done its part of the phase.
     var rekeyedThrough: UInt64? {
         guard let state = durableRekeying else { return nil }
         let isPhaseComplete =

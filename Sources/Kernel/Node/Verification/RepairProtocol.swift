@@ -9,7 +9,8 @@ struct RepairImageRequest: Codable {
     /// The last entry that the requester knows to be committed. A log that contradicts it has lost acknowledged writes.
     let committedIndex: UInt64
     let committedTerm: UInt64?
-    /// Whether the operator has chosen the receiver's state, even though other nodes differ from it.
+    /// Whether the operator chose the requested peer as the repair source. If so, the peer sends its state even if
+    /// other nodes disagree with it.
     let isChosen: Bool
 }
 

@@ -5,7 +5,7 @@ internal import struct Raft.NodeID
 
 /// The progress of a rotation of the cluster's CA.
 struct AuthorityReport: Codable, Sendable {
-    /// See ``AuthorityRotation/Phase``.
+    /// The current step of the CA rotation. See ``AuthorityRotation/Phase``.
     enum Phase: String, Codable, Sendable {
         case trusting, switching, dropping
     }

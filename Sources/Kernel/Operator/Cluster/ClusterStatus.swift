@@ -30,15 +30,15 @@ package struct ClusterStatus: Sendable {
         var state: String
         package var stateHash: String?
         package var stateHashIndex: UInt64?
-        /// See ``NodeStatus/audit``.
+        /// The status of the node's audit trail: `off`, `on` or `failing`; nil if the node does not report it.
         package var audit: String?
         /// A ``ClockVerdict``; nil if the node does not respond.
         var clock: String?
         /// True if an `unreachable` node reports that it is waiting for its keys; otherwise nil.
         var sealed: Bool?
-        /// See ``NodeStatus/isDiskHanging``.
+        /// True while a write to the node's log or state hangs; otherwise nil.
         var diskHangs: Bool?
-        /// See ``NodeStatus/conflictIndex``.
+        /// The index at which the leader's log contradicts an entry that the node committed. See ``LogConflict``.
         var conflictIndex: UInt64?
         /// Nil if the node does not respond, or runs a release before 0.10.0.
         var verification: NodeVerification?

@@ -10,7 +10,7 @@ package struct AuditSwitch: Equatable, Sendable {
     package let since: Timestamp
     /// The log index of the command that last changed the switch.
     package let index: UInt64
-    /// See ``SwitchAudit/author``.
+    /// The operator who last changed the switch; nil if it was set when the cluster was created.
     package let author: String?
 }
 

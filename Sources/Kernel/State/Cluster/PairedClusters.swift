@@ -28,10 +28,11 @@ package protocol PairedClusters: StateObserver {
         _ pem: String, for name: String, replacing known: Digest, in transition: inout Transition,
         _ txn: inout WriteTransaction) throws
 
-    /// See ``StateStore/followers(below:)``.
+    /// Returns the names of the paired clusters that get their accounts from this one and are not known to have reached
+    /// `level`.
     func followers(below level: FeatureLevel, in store: StateStore) throws -> [String]
 
-    /// See ``StateStore/accountHome(namedBy:)``.
+    /// If `failure` says that the account must be changed in a paired cluster, returns that cluster's name.
     func accountHome(namedBy failure: StoreFailure) -> String?
 }
 

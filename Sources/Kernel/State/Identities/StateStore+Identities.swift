@@ -5,7 +5,7 @@ package import LMDB
 extension StateStore {
     /// An account's identity rows, with the contents of those that changed after a revision.
     package struct IdentityRows: Sendable {
-        /// See ``AccessBasis``.
+        /// The account's revision, which increases with every identity change. See ``AccessBasis``.
         package var revision: UInt64
         /// The applied index of the state that was read; the rows reflect every entry up to it.
         package var appliedIndex: UInt64

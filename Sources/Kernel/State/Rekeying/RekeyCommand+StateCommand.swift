@@ -25,7 +25,7 @@ extension RekeyCommand: StateCommand {
         }
     }
 
-    /// Permissions count as changed whenever the keys that verify requests, or their wrapping, may change.
+    /// Invalidates cached permissions whenever the keys that verify requests, or their wrapping, may change.
     package func effects(in schema: Schema) -> CommandEffects {
         let (rights, commit): (CommandEffects.PermissionChange, CommandEffects.CommitMode) =
             switch self {

@@ -30,6 +30,6 @@ final class SnapshotOutput: SnapshotDestination {
     /// Syncs the bytes written so far to disk.
     func synchronize() throws(FileFailure) { try file.synchronize() }
 
-    /// See ``DurableFile/dropCache()``.
+    /// Asks the kernel to drop the file's cached pages, so that the next read comes from the disk.
     func dropCache() { file.dropCache() }
 }

@@ -6,13 +6,12 @@ struct EnvironmentStatement {
     /// Nil if the line is not an assignment.
     var name: String?
     var value: Result<SecretBytes, InvalidValue>
-    /// The text at the end of the line, which the next line may continue; nil if the line ends with a closing quotation
-    /// mark.
+    /// The line's unquoted tail, used to detect a value that continues on the next line. Nil if the line ends with a
+    /// closing quotation mark.
     var trailingText: TextSlice?
     /// Whether the quotation marks are unbalanced, so that the following lines may belong to this statement.
     var hasBrokenQuotes = false
-    /// Whether the value contains `$NAME` of an earlier variable as literal text, because no dialect says whether to
-    /// expand it.
+    /// Whether a `$NAME` that refers to an earlier variable was left unexpanded because no dialect was selected.
     var keepsReference = false
 
     static func invalidLine(_ line: TextSlice) -> EnvironmentStatement {
@@ -25,7 +24,7 @@ struct EnvironmentStatement {
 /// Splits a `.env` file into statements, by the rules of one tool. Values and shell syntax are parsed in the
 /// `EnvironmentScanner+….swift` files.
 struct EnvironmentScanner {
-    /// Nil selects the default rules from the manual, which reject anything else that tools interpret differently.
+    /// Nil selects the default rules in the manual. Syntax that they do not cover is rejected if tools disagree on it.
     let dialect: EnvironmentDialect?
     var cursor: TextCursor
     var value: ValueBuilder

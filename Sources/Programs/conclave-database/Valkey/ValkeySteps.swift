@@ -1,8 +1,8 @@
 /// setSecret, testSecret and the check for Valkey and Redis, where one user has two passwords. Each step is safe to
 /// repeat or to interrupt at any point.
 ///
-/// The administrator reads the user's definition first, so the user logs in only with a password that the server is
-/// known to have.
+/// To avoid failed logins, the steps read the user's ACL over the admin connection first, and log in as the user only
+/// with a password that it lists.
 struct ValkeySteps {
     private static let administratorSecretLabel = "the administrator's secret (\"masterarn\")"
 
@@ -82,8 +82,8 @@ struct ValkeySteps {
         var found: [(server: ValkeyServer, hashes: Set<String>)] = []
         for server in servers {
             let hashes = try server.hashes(of: user)
-            // Require the current password on the first server: naming a user in a secret must not be enough to make
-            // the administrator act on it.
+            // Require the current password on the first server. Otherwise anyone who can edit the secret could reset
+            // any user's password.
             guard !found.isEmpty || hashes.contains(ValkeyServer.hash(current.password)) else {
                 throw Failure(.login, "'\(user)' does not have the password of AWSCURRENT at \(server.name)")
             }

@@ -43,7 +43,7 @@ package struct Session: Hashable, Sendable {
         }
     }
 
-    /// A runner's claim on one invocation of a function.
+    /// A lease on one invocation of a rotation function, held by the runner (the process that executes it).
     package struct RunnerClaim: Hashable, Sendable {
         /// The 12-digit ID of the function's account.
         package var account: String
@@ -60,7 +60,8 @@ package struct Session: Hashable, Sendable {
     /// A person's sign-in through the company's identity provider.
     package struct SignIn: Hashable, Sendable {
         package var id: [UInt8]
-        /// The 12-digit account ID of the role that the person chose. Ending the sign-in bumps that account's revision.
+        /// The 12-digit account ID of the role that the person chose. Ending the sign-in invalidates that account's
+        /// cached permissions.
         package var account: String
         /// The person's name in the audit trail.
         package var person: String

@@ -176,7 +176,7 @@ struct ProviderKeysRecord: IdentityRecord {
     let url: String
     /// The provider's creation time, so that a recreated provider does not inherit the old keys.
     let createdAt: Int64
-    /// See ``OpenIDProvider/keySet``.
+    /// The public keys that verify the provider's tokens, as a JSON Web Key Set (RFC 7517).
     let keySet: String
 
     var sortKey: SortKey { SortKey(url) }

@@ -1,6 +1,6 @@
 /// The root key encrypted under one node's seals, as stored in that node's keyring file. Unusable without a seal key.
 package struct RootSeal: Hashable, Codable, Sendable {
-    /// See ``KeyringFile``.
+    /// The type of seal that wraps the root key. For the values, see ``KeyringFile``.
     package var kind: String
     package var wrappedKey: [UInt8]
 

@@ -7,7 +7,7 @@ package struct AccountsHome: Equatable, Sendable {
     private static let format: UInt8 = 1
 
     package var region: String
-    /// See ``PromotionRank``.
+    /// The number of the promotion that gave `region` its role; 0 if the role never moved. See ``PromotionRank``.
     package var promotion: UInt32 = 0
     /// The regions that the home shares its accounts with. Any of them may take over.
     package var followers: [String] = []

@@ -22,7 +22,8 @@ package enum OccupantsQuery {
     }
 
     /// - Parameter scope: The ARN scope of the responding region.
-    /// - Returns: One element for each of the leading keys, and at least one. An element is nil if the name is free.
+    /// - Returns: The results for a non-empty prefix of `keys`; the rest did not fit in the response. An element is nil
+    ///   if the name is free.
     package static func decodeResponse(_ answer: RawSpan, to keys: [SecretKey], in scope: ARNScope)
         throws(DecodingFailure) -> [SecretProtection?]
     {
@@ -39,7 +40,8 @@ package enum OccupantsQuery {
 }
 
 extension StateStore {
-    /// Returns the protection of the secret with that name, unless the secret is already a replica from `region`.
+    /// Returns the access-control attributes of the named secret; nil if it does not exist or is already a replica from
+    /// `region`.
     package func occupant(of key: SecretKey, for region: String) throws -> SecretProtection? {
         try environment.read { txn -> SecretProtection? in
             guard let record = try record(key, in: txn),

@@ -13,7 +13,7 @@ package struct StoredVersion: Equatable, Sendable {
     package var kind: ValueKind
     /// The secret's KMS key setting; nil for the default key.
     package var kmsKeyID: String?
-    /// See ``SecretRecord/hasOwnKey``.
+    /// Whether ``kmsKeyID`` named a KMS key when it was set. See ``SecretRecord/hasOwnKey``.
     package var hasOwnKey = false
     /// Identifies the key that the value is encrypted under.
     package var keyReference: String
