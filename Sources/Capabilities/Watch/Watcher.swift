@@ -20,9 +20,9 @@ final class Watcher: @unchecked Sendable {
     /// cancellation scans all timers of the event loop.
     private static let longWaitThreshold = TimeAmount.seconds(10)
 
-    /// How many changes a call's first search authorizes, and how many each later search does. Every search may scan
-    /// all watched resources.
-    private static let searchLimits = (first: 1_000, later: 16_000)
+    /// How many changes a call's first search loads, and how many each later search does. The first loads one page,
+    /// since the next call would load the rest again. Later ones skip changes that are hidden from the caller.
+    private static let searchLimits = (first: VisibleChanges.changesMax, later: 16_000)
     /// A call that is still searching this long after its deadline responds with its progress, before the client times
     /// out and starts over.
     private static let gracePeriod = TimeAmount.seconds(2)
