@@ -285,6 +285,8 @@ def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     # Removing a node reports the records that could not be copied.
     restart(pair, holder, "--audit-copy-keep-bytes", "0")
     create_and_read_secret(source)
+    # The count of missing records comes from the anchor.
+    wait_until_anchored(source)
     done = run(holder, "cluster", "remove", "--node", 1)
     assert done.returncode == 0 and "No other node could copy the audit records" in done.stderr
     assert re.search(
