@@ -130,7 +130,7 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
     assert len(records(holder, "--action", "RepairAuditTrail", "--outcome", "ok")) == 2
 
     # Copies are compressed like originals, and searches use them when the original is missing.
-    wait_until_packed(original.parent, copy.parent)
+    wait_for(lambda: not original.exists() and not copy.exists(), 60, "the compression")
     original.with_suffix(".packed").unlink()
     copy.with_suffix(".packed").write_bytes(b"nothing")
     assert request_ids(search(holder, name)) == [request] and not is_intact(source)
