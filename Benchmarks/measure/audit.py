@@ -9,7 +9,8 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from support.audit import metrics, told
+from support.admin import admin_json
+from support.audit import metrics
 from support.cluster import Cluster
 from support.functions import user_clients
 from support.node import Node
@@ -118,10 +119,10 @@ def measure_search(table: Table, place: Path, loops: int, records: int) -> None:
         }
         for what, options in searches.items():
             began = time.monotonic()
-            found = len(told(node, "audit", "search", *options))
+            found = len(admin_json(node, "audit", "search", *options))
             taken = time.monotonic() - began
             row = f"search of {count:,.0f} records for {what}, {found} shown, s"
             table.add(row, f"{taken:.2f}", "", "", f"< {SEARCH_SECONDS}", taken < SEARCH_SECONDS)
         began = time.monotonic()
-        told(node, "audit", "verify")
+        admin_json(node, "audit", "verify")
         table.add("check of them all, s", f"{time.monotonic() - began:.1f}")

@@ -24,7 +24,7 @@ from .history import lines
 from .measures import measure
 from .nemesis import Abilities, ClockLeap
 from .network import LoopbackNetwork, NamespaceNetwork, Network, namespaces_work
-from .program import Program, executable, unpacked
+from .program import REPOSITORY, Program, executable, unpacked
 from .schedule import EVERY, OF_REGIONS, WITH_REGIONS, Schedule, chosen
 from .state_faults import HangState
 from .system import HarnessError
@@ -92,8 +92,7 @@ class Place:
 class ChaosRun:
     def __init__(self, options: argparse.Namespace) -> None:
         self._options = options
-        self._root = Path(__file__).parents[2]
-        self._state = Path(os.environ.get("CONCLAVE_STATE_DIR") or self._root / ".conclave")
+        self._state = Path(os.environ.get("CONCLAVE_STATE_DIR") or REPOSITORY / ".conclave")
         self._started = time.monotonic()
         self._is_kept = bool(options.keep)
 
@@ -140,7 +139,7 @@ class ChaosRun:
     def _start(self, place: Place, stack: ExitStack) -> list[Cluster]:
         """One cluster, or two that are paired."""
         options = self._options
-        program = Program(executable(self._root))
+        program = Program(Path(executable()))
         previous = Program(unpacked(options.previous.resolve(strict=True), place.folder)) if options.previous else None
         clusters = []
         for region in REGIONS[:options.regions]:
@@ -212,7 +211,7 @@ class ChaosRun:
         return 1 if told.has_failed else 0
 
     def _check(self, histories: list[Path]) -> dict[str, Any]:
-        checker = os.environ.get("CONCLAVE_CHECK") or str(self._root / ".build" / "release" / "conclave-check")
+        checker = os.environ.get("CONCLAVE_CHECK") or str(REPOSITORY / ".build" / "release" / "conclave-check")
         done = subprocess.run(
             [checker, "--format", "json", *map(str, histories)], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=CHECK_SECONDS)
         if done.returncode not in (0, 1, 3):

@@ -14,6 +14,8 @@ from typing import Any, Optional, Sequence
 
 from .system import HarnessError, plain_environment
 
+REPOSITORY = Path(__file__).resolve().parents[2]
+
 COMMAND_SECONDS = 20
 # Asked again and again, also of nodes that hang.
 STATUS_SECONDS = 5
@@ -187,6 +189,12 @@ def unpacked(file: Path, folder: Path) -> Path:
     return unpacked
 
 
-def executable(root: Path) -> Path:
-    """CONCLAVE_BINARY, else the release build."""
-    return Path(os.environ.get("CONCLAVE_BINARY") or root / ".build" / "release" / "conclave")
+def executable() -> str:
+    """CONCLAVE_BINARY, else the release build, else the debug build."""
+    if "CONCLAVE_BINARY" in os.environ:
+        return os.environ["CONCLAVE_BINARY"]
+    for kind in ("release", "debug"):
+        candidate = REPOSITORY / ".build" / kind / "conclave"
+        if candidate.exists():
+            return str(candidate)
+    raise FileNotFoundError("no conclave executable: swift build -c release --product conclave")

@@ -13,7 +13,8 @@ import pytest
 from botocore.exceptions import ClientError
 from botocore.serialize import create_serializer
 
-from support.audit import AUDITED, awaited, metrics, records, run, told
+from support.admin import admin_json, run_admin
+from support.audit import AUDITED, awaited, metrics, records
 from support.functions import Turn, register, user_clients
 from support.identities import as_somebody, document
 from support.marks import LONG
@@ -208,14 +209,16 @@ def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, na
 
     sm.put_secret_value(SecretId=name, SecretString=new_value())
     sm.get_secret_value(SecretId=name)
-    [use] = told(node, "secret", "usage", name)[0]["secrets"]
+    [use] = admin_json(node, "secret", "usage", name)[0]["secrets"]
     assert use["behind"] == [arn] and [reading["reads"] for reading in use["readings"] if reading["reader"] == arn] == [
         5
     ]
     idle = sm.create_secret(Name=new_name())["Name"]
-    assert {idle, name} & {use["name"] for use in told(node, "secret", "usage", "--unused")[0]["secrets"]} == {idle}
+    assert {idle, name} & {use["name"] for use in admin_json(node, "secret", "usage", "--unused")[0]["secrets"]} == {
+        idle
+    }
     calls = sum(count for metric, count in metrics(node).items() if metric.startswith("aws_usage_call_count"))
-    assert 0 < sum(row["calls"] for row in told(node, "audit", "cost")[0]["months"]) <= calls
+    assert 0 < sum(row["calls"] for row in admin_json(node, "audit", "cost")[0]["months"]) <= calls
 
 
 @pytest.mark.about("parameterstore")
@@ -329,7 +332,7 @@ def test_both_regions_record_a_replication(tmp_path, name, value):
 
 
 def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, name):
-    [account] = told(node, "account", "create")
+    [account] = admin_json(node, "account", "create")
     other = functools.partial(
         as_somebody, node, {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]}
     )
@@ -358,7 +361,7 @@ def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, 
 def test_access_explain_shows_the_last_denied_request(node, name):
     with pytest.raises(ClientError) as refused:
         user_clients(node, "secretsmanager:CreateSecret")().create_secret(Name=name, Tags=[{"Key": "a", "Value": "b"}])
-    last = told(node, "access", "explain", "--last-denied")[0]["refusals"][0]
+    last = admin_json(node, "access", "explain", "--last-denied")[0]["refusals"][0]
     assert last["request_id"] == refused.value.response["ResponseMetadata"]["RequestId"]
     assert (last["answer"]["action"], last["answer"]["decision"]) == ("secretsmanager:TagResource", "implicit_deny")
 
@@ -394,7 +397,7 @@ def test_tail_prints_existing_and_new_records(node, sm, secret, name, tmp_path):
 
 def test_invalid_options_get_a_clear_error(node):
     for option in ("--since", "--outcome", "--limit", "--request-id"):
-        assert "'soon'" in refusal(run(node, "audit", "search", option, "soon"))
+        assert "'soon'" in refusal(run_admin(node, "audit", "search", option, "soon"))
     assert "'soon'" in refusal(conclave("check", "--data-dir", node.data, "--audit-keep-days", "soon"))
     # The node follows the cluster-wide audit switch, so this option does not require `audit: true`.
     assert conclave("check", "--data-dir", node.data, "--audit-keep-days", 7).returncode == 0

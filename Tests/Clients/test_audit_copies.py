@@ -8,7 +8,8 @@ import shutil
 
 import pytest
 
-from support.audit import AUDITED, awaited, metrics, records, run, told, verdicts, wait_until_anchored
+from support.admin import admin_json, run_admin
+from support.audit import AUDITED, awaited, metrics, records, verdicts, wait_until_anchored
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding, warnings
 from support.marks import LONG
@@ -74,11 +75,11 @@ def request_ids(done):
 
 
 def search(node, name, command="search", *options):
-    return run(node, "audit", command, "--secret", name, "--action", "GetSecretValue", *options)
+    return run_admin(node, "audit", command, "--secret", name, "--action", "GetSecretValue", *options)
 
 
 def repair(node, *options):
-    done = run(node, "audit", "repair", *options)
+    done = run_admin(node, "audit", "repair", *options)
     assert done.stdout, done.stderr
     return done.returncode, json.loads(done.stdout)["files"]
 
@@ -95,7 +96,7 @@ def wait_until_packed(*folders):
 
 
 def is_intact(node):
-    return run(node, "audit", "verify").returncode == 0
+    return run_admin(node, "audit", "verify").returncode == 0
 
 
 @LONG
@@ -204,7 +205,7 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
     first, second, lost = cluster.nodes
     name, request = create_and_read_secret(lost)
     wait_until_copied(cluster, lost, name)
-    told(first, "operator", "rotate-keys")
+    admin_json(first, "operator", "rotate-keys")
     lost.kill()
     shutil.rmtree(lost.data)
 
@@ -216,7 +217,7 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
         in done.stderr
     )
     cluster.join([first.peer_address])
-    done = run(first, "cluster", "replace", "--node", 3, "--with", 4)
+    done = run_admin(first, "cluster", "replace", "--node", 3, "--with", 4)
     assert (
         done.returncode == 0
         and "Node 3 cannot hand over its audit trail. The copy of its records ends with record" in done.stderr
@@ -233,7 +234,7 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
         number = cluster.number(old)
         asked = cluster.nodes[-1]
         last, last_request = create_and_read_secret(old)
-        done = run(asked, "cluster", "remove", "--node", number)
+        done = run_admin(asked, "cluster", "remove", "--node", number)
         assert (done.returncode, done.stderr) == (0, "")
         old.end()
         cluster.nodes.remove(old)
@@ -241,7 +242,7 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
 
     node = cluster.nodes[-1]
     assert request_ids(search(node, name, "export")) == [request]
-    [usage] = told(node, "secret", "usage", name)[0]["secrets"]
+    [usage] = admin_json(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in usage["readings"]] == [1]
     asked = [{"AttributeKey": "ResourceName", "AttributeValue": name}]
     events = (
@@ -287,7 +288,7 @@ def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     create_and_read_secret(source)
     # The count of missing records comes from the anchor.
     wait_until_anchored(source)
-    done = run(holder, "cluster", "remove", "--node", 1)
+    done = run_admin(holder, "cluster", "remove", "--node", 1)
     assert done.returncode == 0 and "No other node could copy the audit records" in done.stderr
     assert re.search(
         r"[Aa]t least \d+ (records|later ones) are missing", search(holder, name).stderr

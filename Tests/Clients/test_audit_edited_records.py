@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from support.audit import run
+from support.admin import run_admin
 from support.identities import as_somebody, document
 from support.marks import LONG
 from support.node import with_options
@@ -93,7 +93,7 @@ def lookup_events(node, key, value):
 
 
 def usage(node):
-    done = run(node, "secret", "usage", "edited-read")
+    done = run_admin(node, "secret", "usage", "edited-read")
     return done.returncode, json.loads(done.stdout)["secrets"][0]["readers"]
 
 
@@ -104,7 +104,7 @@ def test_secret_usage_reports_the_real_reader(trail):
 @pytest.mark.parametrize("command", ["search", "export"], ids=["newest first", "oldest first"])
 def test_search_matches_the_real_name_not_the_forged_one(trail, command):
     for name, expected in ((TRUE_NAME, [trail.edited]), (FORGED_NAME, [])):
-        done = run(trail.holder, "audit", command, "--principal", name, *READ_FILTER)
+        done = run_admin(trail.holder, "audit", command, "--principal", name, *READ_FILTER)
         assert (done.returncode, done.stderr, request_ids(done)) == (0, "", expected)
 
 
@@ -143,7 +143,7 @@ def assert_answers_are_incomplete(trail):
             (("--principal", FORGED_NAME), []),
             ((), [trail.sound]),
         ):
-            done = run(trail.holder, "audit", command, *READ_FILTER, *options)
+            done = run_admin(trail.holder, "audit", command, *READ_FILTER, *options)
             assert (done.returncode, request_ids(done)) == (2, expected) and INCOMPLETE in done.stderr, (
                 command,
                 options,

@@ -11,7 +11,8 @@ from contextlib import ExitStack, suppress
 import pytest
 
 from harness.program import read_status
-from support.audit import AUDITED, awaited, metrics, receiving, records, run, told, verdicts, wait_until_anchored
+from support.admin import admin_json, run_admin
+from support.audit import AUDITED, awaited, metrics, receiving, records, verdicts, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
@@ -76,7 +77,7 @@ def test_verify_reports_the_first_modified_record(audited):
     assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
     assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited.data).stdout
     overwrite(file, b"".join(changes[15]))
-    done = run(audited, "audit", "export", "--action", "ListSecrets")
+    done = run_admin(audited, "audit", "export", "--action", "ListSecrets")
     assert (done.returncode, len(done.stdout.splitlines())) == (2, 19)
     overwrite(file, b"".join(good))
     assert first_bad_record(audited) == []
@@ -94,7 +95,7 @@ def test_verify_reports_the_first_modified_record(audited):
     [finding] = verdicts(audited)[0]["findings"]
     assert (finding["record"], finding["problem"], finding["file"]) == (1, "its file cannot be read", packed.name)
     packed.unlink()
-    assert first_bad_record(audited) == [1] and run(audited, "audit", "verify").returncode == 1
+    assert first_bad_record(audited) == [1] and run_admin(audited, "audit", "verify").returncode == 1
 
 
 @LONG
@@ -175,7 +176,7 @@ def test_killed_follower_clears_pending_records_without_duplicates(tmp_path):
         answered = write_until_killed(follower)
         existing = sorted(leader.client().get_paginator("list_secrets").paginate().search("SecretList[].Name"))
         follower.start()
-        wait_for(lambda: run(leader, "audit", "search").returncode == 0, 60, "the follower to answer")
+        wait_for(lambda: run_admin(leader, "audit", "search").returncode == 0, 60, "the follower to answer")
         wait_for(lambda: sorted(audited_secret_names(leader)) == existing, 60, "a record for each secret", every=0.3)
         assert set(answered) <= {record["requestID"] for record in records(leader)}
         # The state is hashed at every 64th log entry, so a restarted node has no hash until the next such entry.
@@ -202,7 +203,7 @@ def block_audit_writes(node):
 
 
 def all_agree_on_leader(node):
-    seen = json.loads(run(node, "cluster", "status").stdout)
+    seen = json.loads(run_admin(node, "cluster", "status").stdout)
     return "leader" in seen and all(row.get("leader") == seen["leader"] for row in seen["nodes"])
 
 
@@ -227,7 +228,7 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         status = conclave("cluster", "status", "--data-dir", leader.data)
         assert status.returncode == 1 and f"Node {number} cannot write its audit trail" in status.stdout
         # This event reaches no trail, and its node never returns.
-        wait_for(lambda: run(leader, "account", "create").returncode == 0, 60, "an account")
+        wait_for(lambda: run_admin(leader, "account", "create").returncode == 0, 60, "an account")
         wait_until_anchored(leader)
         count = metrics(leader)["conclave_audit_records_total"]
         wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, 60, "a copy")
@@ -238,8 +239,8 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
             0,
             count,
         )
-        assert run(others[0], "audit", "search").returncode == 2
-        wait_for(lambda: run(others[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
+        assert run_admin(others[0], "audit", "search").returncode == 2
+        wait_for(lambda: run_admin(others[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
         assert "addendum" in awaited(others[0], "CreateAccount")[0]
     finally:
         cluster.end()
@@ -355,11 +356,11 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
 @LONG
 def test_snapshot_restore_is_audited(audited, tmp_path):
     wait_until_anchored(audited.start())
-    told(audited, "operator", "snapshot", "save", tmp_path / "snapshot")
+    admin_json(audited, "operator", "snapshot", "save", tmp_path / "snapshot")
     assert records(audited, "--action", "SaveSnapshot")
     audited.stop()
     key = shutil.move(audited.data / "seal.key", tmp_path)
     shutil.rmtree(audited.data)
-    told(audited, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
+    admin_json(audited, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     awaited(audited.start(options=["--seal-key-file", key]), "ClusterRestored")
     assert [verdict["state"] for verdict in verdicts(audited)] == ["removed", "intact"]

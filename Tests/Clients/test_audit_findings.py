@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from support.audit import awaited, receiving, records, run, wait_until_anchored
+from support.admin import run_admin
+from support.audit import awaited, receiving, records, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
@@ -92,12 +93,12 @@ def test_damage_is_detected_automatically_and_by_verify_and_export(tmp_path, req
     # The damaged file is not the newest one, which startup reads anyway.
     restart(corrupt_oldest_file)
     wait_for_finding(first, "audit-damaged", "node 2", seen_by=[second])
-    elsewhere = run(first, "audit", "repair")
+    elsewhere = run_admin(first, "audit", "repair")
     assert elsewhere.returncode == 0 and "Audit files of node 2 are damaged" in elsewhere.stderr
     repair()
     for command in ("verify", "export"):
         corrupt_oldest_file()
-        run(first, "audit", command)
+        run_admin(first, "audit", command)
         repair()
 
 

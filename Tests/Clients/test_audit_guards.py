@@ -9,7 +9,8 @@ import time
 import pytest
 
 from support import functions
-from support.audit import AUDITED, Receiver, awaited, metrics, receiving, records, run, verdicts, wait_until_anchored
+from support.admin import run_admin
+from support.audit import AUDITED, Receiver, awaited, metrics, receiving, records, verdicts, wait_until_anchored
 from support.certificates import Authority
 from support.identities import as_somebody
 from support.keys import neighbour, outcome, user
@@ -43,12 +44,12 @@ def test_records_after_a_corrupt_byte_survive_a_restart(audited, place):
 
     wait_until_anchored(audited.start())
     wait_for(lambda: not file.exists(), 60, "the compression")
-    done = run(audited, "audit", "export")
+    done = run_admin(audited, "audit", "export")
     numbers = [json.loads(line)["conclave"]["record"] for line in done.stdout.splitlines()]
     assert numbers == [other for other in range(1, numbers[-1] + 1) if other != number]
-    later_export = run(audited, "audit", "export", "--secret", "behind")
+    later_export = run_admin(audited, "audit", "export", "--secret", "behind")
     assert len(later_export.stdout.splitlines()) == 1 and "is damaged" in audited.log_tail(100)
-    for incomplete in (done, later_export, run(audited, "audit", "cost")):
+    for incomplete in (done, later_export, run_admin(audited, "audit", "cost")):
         assert (
             incomplete.returncode == 2 and "Records of node 1 may be missing: some are damaged" in incomplete.stderr
         ), incomplete.args

@@ -10,7 +10,8 @@ from threading import Event
 
 import pytest
 
-from support.audit import awaited, records, run, told, verdicts, wait_until_anchored
+from support.admin import admin_json, run_admin
+from support.audit import awaited, records, verdicts, wait_until_anchored
 from support.cluster import Cluster
 from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
@@ -37,7 +38,7 @@ def cluster(tmp_path_factory):
 
 def switch(node, position):
     """Switches auditing "on" or "off". Returns (state, is recording) by node number."""
-    [report] = told(node, "audit", position)
+    [report] = admin_json(node, "audit", position)
     assert report["on"] == (position == "on")
     return {member["node"]: (member["state"], member.get("recording")) for member in report["nodes"]}
 
@@ -197,7 +198,7 @@ def test_node_that_missed_the_switch_audits_even_without_a_quorum(cluster, absen
     finally:
         away.process.send_signal(signal.SIGCONT)
     cluster.wait_until_healthy()
-    wait_for(lambda: request in run(leader, "audit", "export").stdout, 30, "the record", every=0.3)
+    wait_for(lambda: request in run_admin(leader, "audit", "export").stdout, 30, "the record", every=0.3)
 
 
 @LONG
@@ -241,7 +242,7 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
         key = node.data / "seal.key"
         node.data = tmp_path / "restored"
         node.options += ["--seal-key-file", str(key)]
-        told(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
+        admin_json(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     wait_for_finding(node.start(), "audit-off", "cluster")
     finding = wait_for(
         lambda: [it for it in shown(node, "audit-off") if it["advice"].startswith("conclave")],
@@ -249,7 +250,7 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
         "the upgrade",
         every=0.5,
     )[0]
-    refused = run(node, "audit", "search")
+    refused = run_admin(node, "audit", "search")
     assert refused.returncode == 2 and "keeps no audit trail" in refused.stderr
     assert not (node.data / "audit").exists()
 
@@ -269,7 +270,7 @@ def test_switching_off_survives_a_restart_and_deletes_nothing(make_node):
     kept = records(node)
     node.stop()
     wait_until_anchored(node.start(options=["--audit-keep-bytes", "1"]))
-    assert json.loads(run(node, "cluster", "status").stdout)["nodes"][0]["audit"] == "off"
+    assert json.loads(run_admin(node, "cluster", "status").stdout)["nodes"][0]["audit"] == "off"
     found = records(node)
     assert all(record in found for record in kept)
     assert [it["eventName"] for it in found if it["eventName"].endswith("Logging")] == ["StartLogging", "StopLogging"]

@@ -14,11 +14,11 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from support import findings, functions
+from support.admin import admin_output
 from support.identity_provider import IdentityProvider
 from support.keys import key_policy, let, neighbour, user
 from support.marks import LONG
 from support.node import Node, new_name, new_token, with_options
-from support.operator import conclave
 from support.regions import AWAY, HOME, Regions
 from support.release import previous
 from support.waiting import wait_for
@@ -59,11 +59,6 @@ def signer(node: Node, key: dict, service: str = "secretsmanager") -> Any:
     return with_options(
         node.signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"], service=service
     )
-
-
-def operate(node: Node, *arguments: object) -> None:
-    done = conclave(*arguments, "--data-dir", node.data)
-    assert done.returncode == 0, done.stderr
 
 
 @pytest.fixture(scope="module")
@@ -159,11 +154,11 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
     assert functions.command(node, "import", "json", tmp_path / "secrets.json").returncode == 0
     assert expiry(node, name) == LATER + 1
 
-    operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
-    operate(
+    admin_output(node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    admin_output(
         node, "operator", "snapshot", "restore-secret", name, "--from", tmp_path / "snapshot", "--as", f"{name}.back"
     )
-    operate(node, "operator", "rotate-keys")
+    admin_output(node, "operator", "rotate-keys")
     assert expiry(node, f"{name}.back") == LATER + 1
 
 
@@ -271,12 +266,14 @@ def test_expiry_is_compatible_with_the_previous_release(tmp_path):
             None,
         ]
 
-        operate(old, "cluster", "upgrade", "--hold")
+        admin_output(old, "cluster", "upgrade", "--hold")
         restart(new.binary)
         value = certificate(LATER + 1)
         old.client().create_secret(Name="held", SecretString=value, Tags=[{"Key": TAG, "Value": "soon"}])
-        operate(old, "operator", "snapshot", "save", tmp_path / "snapshot")
-        operate(old, "operator", "snapshot", "restore-secret", "held", "--from", tmp_path / "snapshot", "--as", "back")
+        admin_output(old, "operator", "snapshot", "save", tmp_path / "snapshot")
+        admin_output(
+            old, "operator", "snapshot", "restore-secret", "held", "--from", tmp_path / "snapshot", "--as", "back"
+        )
         restart(last)
         assert [old.client().get_secret_value(SecretId=secret)["SecretString"] for secret in ("held", "back")] == [
             value,
@@ -284,7 +281,7 @@ def test_expiry_is_compatible_with_the_previous_release(tmp_path):
         ]
 
         restart(new.binary)
-        operate(old, "cluster", "upgrade", "--activate")
+        admin_output(old, "cluster", "upgrade", "--activate")
         assert expiry(old, "held") is None
         old.client().put_secret_value(SecretId="held", SecretString=value)
         assert expiry(old, "held") == LATER + 1

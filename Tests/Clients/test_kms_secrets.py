@@ -7,7 +7,8 @@ import json
 
 import pytest
 
-from support.audit import AUDITED, awaited, records, told
+from support.admin import admin_json
+from support.audit import AUDITED, awaited, records
 from support.functions import STEPS, Turn, ask, command, policy, register
 from support.identities import as_somebody
 from support.keys import NOT_ALLOWED, SHORT, delete_now, key_policy, let, make_key, neighbour, outcome, user
@@ -349,7 +350,7 @@ def test_audit_records_have_the_encryption_context_but_no_plaintext(node, sm, km
         node, value, *(base64.b64encode(text).decode() for text in (value.encode(), encrypted["CiphertextBlob"]))
     )
     sm.get_secret_value(SecretId=name)
-    [use] = told(node, "secret", "usage", name)[0]["secrets"]
+    [use] = admin_json(node, "secret", "usage", name)[0]["secrets"]
     assert [reading["reads"] for reading in use["readings"]] == [1]
 
 

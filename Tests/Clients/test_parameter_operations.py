@@ -13,6 +13,7 @@ import pytest
 
 from harness.program import read_status
 from support import findings
+from support.admin import admin_output
 from support.audit import AUDITED, awaited, metrics, receiving, records
 from support.certificates import Authority
 from support.cluster import Cluster
@@ -76,12 +77,6 @@ def ssm(node):
     return node.client(service="ssm")
 
 
-def operate(node: Node, *arguments: object) -> str:
-    done = conclave(*arguments, "--data-dir", node.data)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
 def expiration(**delay: float) -> dict:
     return parameter_policy(
         "Expiration", Timestamp=(datetime.now(UTC) + timedelta(**delay)).isoformat(timespec="milliseconds")
@@ -127,9 +122,9 @@ def dump_parameters(node: Node, path: str) -> list[Any]:
 def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(node, tmp_path):
     path = create_sample_parameters(node)
     expected = dump_parameters(node, path)
-    assert "destroyed the old ones" in operate(node, "operator", "rotate-keys")
+    assert "destroyed the old ones" in admin_output(node, "operator", "rotate-keys")
     assert dump_parameters(node, path) == expected
-    operate(node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    admin_output(node, "operator", "snapshot", "save", tmp_path / "snapshot")
     stored = [
         file
         for file in (*node.data.rglob("*"), tmp_path / "snapshot", node.log)
@@ -141,7 +136,7 @@ def test_versions_survive_key_rotation_and_restore_and_are_encrypted_at_rest(nod
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(seal_key), *findings.WATCHED])
     restored.secret_access_key = node.secret_access_key
     try:
-        operate(restored, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", seal_key)
+        admin_output(restored, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", seal_key)
         assert dump_parameters(restored.start(), path) == expected
         counts = [
             {name: count for name, count in metrics(one).items() if name.startswith("conclave_parameters")}
@@ -249,7 +244,7 @@ def test_audit_search_finds_a_parameter_by_name(node, ssm):
         LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": f"{path}/a"}]
     )
     assert [event["EventName"] for event in found["Events"]].count("GetParameter") == 1
-    assert "write ssm: before its name" in operate(node, "audit", "search", "--secret", f"{path}/a")
+    assert "write ssm: before its name" in admin_output(node, "audit", "search", "--secret", f"{path}/a")
 
 
 def test_secret_only_commands_give_a_hint_for_parameters(node):

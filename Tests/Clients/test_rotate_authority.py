@@ -5,7 +5,6 @@ the old CA.
 from __future__ import annotations
 
 import io
-import json
 import shutil
 import socket
 import ssl
@@ -21,6 +20,7 @@ from cryptography import x509
 
 from harness.network import free_ports
 from support import audit
+from support.admin import admin_output, cluster_status
 from support.cluster import Cluster
 from support.copies import OldSnapshot, is_accepted, replace_seal
 from support.keyring import Keys, peek
@@ -53,27 +53,17 @@ def regions(tmp_path):
     made.end()
 
 
-def operate(node: Node, *arguments: object) -> str:
-    done = conclave(*arguments, "--data-dir", node.data)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
 def rotate(node: Node, *options: str) -> str:
-    return operate(node, "operator", "rotate-authority", *options)
+    return admin_output(node, "operator", "rotate-authority", *options)
 
 
 def rotate_error(node: Node, *options: str) -> str:
     return refusal(conclave("operator", "rotate-authority", *options, "--data-dir", node.data))
 
 
-def status(node: Node) -> dict:
-    return json.loads(audit.run(node, "cluster", "status").stdout)
-
-
 def wait_for_rotation_status(node: Node, **wanted: object) -> None:
     wait_for(
-        lambda: wanted.items() <= status(node).get("authority_rotation", {}).items(),
+        lambda: wanted.items() <= cluster_status(node).get("authority_rotation", {}).items(),
         START_SECONDS,
         f"{wanted}",
         every=0.2,
@@ -81,7 +71,7 @@ def wait_for_rotation_status(node: Node, **wanted: object) -> None:
 
 
 def authorities(node: Node) -> list[x509.Certificate]:
-    return x509.load_pem_x509_certificates(operate(node, "cluster", "authority").encode())
+    return x509.load_pem_x509_certificates(admin_output(node, "cluster", "authority").encode())
 
 
 def is_trusted(node: Node, bundle: Path | str) -> bool:
@@ -97,8 +87,10 @@ def restore_copy(node: Node, directory: Path) -> Node:
     """Restores a fresh snapshot of the cluster as a new node, without starting it."""
     copy = Node(directory, region=node.region)
     copy.secret_access_key = node.secret_access_key
-    operate(node, "operator", "snapshot", "save", directory / "snapshot")
-    operate(copy, "operator", "snapshot", "restore", directory / "snapshot", "--seal-key-file", node.data / "seal.key")
+    admin_output(node, "operator", "snapshot", "save", directory / "snapshot")
+    admin_output(
+        copy, "operator", "snapshot", "restore", directory / "snapshot", "--seal-key-file", node.data / "seal.key"
+    )
     shutil.copy(node.data / "seal.key", copy.data)
     return copy
 
@@ -201,7 +193,7 @@ def test_old_snapshot_yields_no_valid_credentials_after_seals_keys_and_ca_are_re
 
         assert old_credentials_work() == [True] * 3
         replace_seal(production, tmp_path / "new-seal.key")
-        operate(production, "operator", "rotate-keys", "--end-sessions")
+        admin_output(production, "operator", "rotate-keys", "--end-sessions")
         rotate(production)
         rotate(production, "--finish")
         assert old_credentials_work() == [False] * 3
@@ -233,7 +225,7 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
         assert first.log.read_text().count("link to peer is down") >= lost_links + 4, "two links to each peer"
 
     cluster.wait_until_healthy()
-    assert "authority_rotation" not in status(first)
+    assert "authority_rotation" not in cluster_status(first)
     for node in cluster.nodes:
         assert authorities(node) == both[1:] and is_trusted(node, first.ca_file) and not is_trusted(node, old)
         assert not accepts_certificate(node, copy_credential, PEER_ALPN) and accepts_certificate(
@@ -256,7 +248,7 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
     late = cluster.join()
     assert authorities(late) == both[1:]
     cluster.wait_until_healthy()
-    wait_for(lambda: has_one_state(status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
+    wait_for(lambda: has_one_state(cluster_status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
 
 
 @LONG
@@ -277,11 +269,18 @@ def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluste
     number = cluster.number(leader)
     rotate(watcher, "--finish", "--no-wait")
     leader.kill()
-    wait_for(lambda: status(watcher).get("leader") not in (None, number), START_SECONDS, "another leader", every=0.2)
-    assert number in status(watcher)["authority_rotation"]["waiting_for_nodes"]
+    wait_for(
+        lambda: cluster_status(watcher).get("leader") not in (None, number), START_SECONDS, "another leader", every=0.2
+    )
+    assert number in cluster_status(watcher)["authority_rotation"]["waiting_for_nodes"]
     assert "second step" in rotate_error(watcher)
     leader.start(same_port=True, wait=False)
-    wait_for(lambda: "authority_rotation" not in status(watcher), START_SECONDS, "the next leader to finish", every=0.2)
+    wait_for(
+        lambda: "authority_rotation" not in cluster_status(watcher),
+        START_SECONDS,
+        "the next leader to finish",
+        every=0.2,
+    )
     cluster.wait_until_healthy()
     assert all(len(authorities(node)) == 1 and is_trusted(node, watcher.ca_file) for node in cluster.nodes)
 
@@ -309,7 +308,9 @@ def test_paired_region_trusts_the_new_ca_and_rejects_a_restored_copy(regions, tm
     regions.pair(home, away)
     rotate(away, "--finish", "--no-wait")
     rotate(home, "--finish")
-    wait_for(lambda: "authority_rotation" not in status(away), START_SECONDS, "the other region to finish", every=0.2)
+    wait_for(
+        lambda: "authority_rotation" not in cluster_status(away), START_SECONDS, "the other region to finish", every=0.2
+    )
 
     assert not accepts_certificate(away, copy_credential, REGION_ALPN) and accepts_certificate(
         away, export_peer_credential(home), REGION_ALPN
@@ -334,13 +335,13 @@ def test_ca_rotation_works_with_an_outbound_only_region(tmp_path, make_node):
     outbound_only, reachable = (make_node(region=region).start() for region in (HOME, AWAY))
     token = tmp_path / "token"
     token.touch(0o600)
-    token.write_text(operate(reachable, "region", "token", "create"))
+    token.write_text(admin_output(reachable, "region", "token", "create"))
     address = wait_for(
-        lambda: (found := status(reachable)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found,
+        lambda: (found := cluster_status(reachable)["nodes"][0]["peer_address"]) != "127.0.0.1:8444" and found,
         START_SECONDS,
         "its address",
     )
-    operate(
+    admin_output(
         outbound_only, "region", "add", AWAY, "--endpoint", address, "--token-file", token, "--own-endpoint", "none"
     )
     for node in (outbound_only, reachable):
@@ -378,7 +379,7 @@ def test_old_ca_stays_while_a_region_runs_an_older_release(tmp_path, value):
 def test_both_cas_survive_key_rotation_and_restore_between_the_steps(own_node, tmp_path):
     rotate(own_node)
     both = authorities(own_node)
-    operate(own_node, "operator", "rotate-keys")
+    admin_output(own_node, "operator", "rotate-keys")
     copy = restore_copy(own_node, tmp_path / "copy")
     try:
         assert authorities(copy.start()) == both
@@ -396,10 +397,10 @@ def test_the_survivor_of_a_lost_majority_finishes_the_rotation(cluster):
     new = authorities(survivor)[1:]
     rotate(survivor, "--finish", "--no-wait")
     cluster.end()
-    operate(survivor, "cluster", "recover", "--accept-data-loss")
+    admin_output(survivor, "cluster", "recover", "--accept-data-loss")
     cluster.nodes = [survivor.start(same_port=True, wait=False)]
     wait_for(lambda: authorities(survivor) == new, START_SECONDS, "the old authority to be dropped", every=0.2)
-    wait_for(lambda: "authority_rotation" not in status(survivor), START_SECONDS, "the end", every=0.2)
+    wait_for(lambda: "authority_rotation" not in cluster_status(survivor), START_SECONDS, "the end", every=0.2)
     assert authorities(cluster.join()) == new and not accepts_certificate(
         survivor, export_peer_credential(lost[0]), PEER_ALPN
     )
@@ -409,10 +410,10 @@ def test_ca_rotation_is_refused_until_the_upgrade_is_active(tmp_path):
     unpack(FIXTURES / "0.8.0.tar.xz", tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
-    operate(node, "cluster", "upgrade", "--hold")
+    admin_output(node, "cluster", "upgrade", "--hold")
     try:
         assert "every node runs release 0.9.0" in rotate_error(node.start())
-        operate(node, "cluster", "upgrade", "--activate")
+        admin_output(node, "cluster", "upgrade", "--activate")
         rotate(node)
         assert len(authorities(node)) == 2
     finally:

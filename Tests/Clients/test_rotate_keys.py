@@ -10,6 +10,7 @@ from typing import Any, Callable
 import pytest
 
 from support import audit, identities
+from support.admin import admin_output, cluster_status
 from support.cluster import Cluster
 from support.contents import all_secrets, as_json
 from support.keyring import FINGERPRINT, Keys, contents, memory
@@ -34,22 +35,12 @@ def cluster(tmp_path):
         made.end()
 
 
-def operate(node: Node, *arguments: object) -> str:
-    done = conclave(*arguments, "--data-dir", node.data)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
 def rotate(node: Node, *options: str) -> str:
-    return operate(node, "operator", "rotate-keys", *options)
-
-
-def status(node: Node) -> dict:
-    return json.loads(audit.run(node, "cluster", "status").stdout)
+    return admin_output(node, "operator", "rotate-keys", *options)
 
 
 def wait_for_key_status(node: Node, what: str, condition: Callable[[dict], Any]) -> None:
-    wait_for(lambda: condition(status(node)["keys"]), 2 * START_SECONDS, what, every=0.05)
+    wait_for(lambda: condition(cluster_status(node)["keys"]), 2 * START_SECONDS, what, every=0.05)
 
 
 def wait_until_rotated(node: Node, term: int) -> None:
@@ -86,7 +77,7 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
     expected = all_secrets(client)
     page = client.list_secrets(MaxResults=1)
     old = Keys(node.data)
-    operate(node, "operator", "snapshot", "save", tmp_path / "before")
+    admin_output(node, "operator", "snapshot", "save", tmp_path / "before")
 
     assert "destroyed the old ones" in rotate(node)
 
@@ -108,14 +99,16 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
         START_SECONDS,
         "a certificate from the cluster's authority",
     )
-    operate(node, "operator", "snapshot", "restore-secret", "versions", "--from", tmp_path / "before", "--as", "back")
+    admin_output(
+        node, "operator", "snapshot", "restore-secret", "versions", "--from", tmp_path / "before", "--as", "back"
+    )
     assert "error" not in {json.loads(line)["level"] for line in node.log.read_text().splitlines()}
     for action in ("RotateClusterKeys", "NewKeysInUse", "OldKeysDestroyed"):
         assert len(audit.awaited(node, action)) == 1
 
     node.kill()
     assert read(identities.as_somebody(node.start(), user), "back") == puts[-1]["SecretString"]
-    operate(node, "audit", "verify")
+    admin_output(node, "audit", "verify")
 
     # With a wrong seal key, saving is refused, since the snapshot could never be opened.
     (node.data / "seal.key").write_bytes(b"x" * 32)
@@ -128,10 +121,10 @@ def test_data_of_the_first_release_can_be_rekeyed_after_the_upgrade(tmp_path):
     recorded = unpack(min(FIXTURES.glob("*.tar.xz")), tmp_path)
     node = Node(tmp_path)
     node.secret_access_key = (tmp_path / "access-key").read_text()
-    operate(node, "cluster", "upgrade", "--hold")
+    admin_output(node, "cluster", "upgrade", "--hold")
     try:
         assert "upgrade" in refusal(conclave("operator", "rotate-keys", "--data-dir", node.start().data))
-        operate(node, "cluster", "upgrade", "--activate")
+        admin_output(node, "cluster", "upgrade", "--activate")
         rotate(node)
         found = as_json(all_secrets(node.client()))
         assert all(found[name] == secret for name, secret in recorded["contents"].items() if "values" in secret)
@@ -154,7 +147,7 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
     rotate(watcher, "--no-wait")
     wait_for_key_status(watcher, "the rewrap", lambda keys: keys["term"] > 1 and keys.get("rows_done", 100) >= 100)
     leader.kill()
-    operate(watcher, "operator", "snapshot", "save", tmp_path / "meanwhile", "--local")
+    admin_output(watcher, "operator", "snapshot", "save", tmp_path / "meanwhile", "--local")
 
     dead = cluster.number(leader)
     wait_for_key_status(
@@ -184,7 +177,7 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
             late.call("TagResource", {"SecretId": "many/0/0", "Tags": [{"Key": "k", "Value": new_token()}]}).status
             == 200
         )
-    wait_for(lambda: has_one_state(status(late)), START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: has_one_state(cluster_status(late)), START_SECONDS, "one state", every=0.2)
     assert count_values(late, "many/") == 2_000
 
     # The snapshot taken during the rotation has both sets of keys, and the rotation resumes after a restore.
@@ -192,7 +185,7 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
     restored = Node(tmp_path / "restored", options=["--seal-key-file", str(watcher.data / "seal.key")])
     restored.secret_access_key = watcher.secret_access_key
     cluster.nodes = [restored]
-    operate(restored, "operator", "snapshot", "restore", tmp_path / "meanwhile", *restored.options)
+    admin_output(restored, "operator", "snapshot", "restore", tmp_path / "meanwhile", *restored.options)
     wait_until_rotated(restored.start(), 2)
     assert count_values(restored, "many/") == 2_000
 
@@ -218,7 +211,7 @@ def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_pa
     assert "try again" in refusal(conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", early))
     assert audit.metrics(survivor)["conclave_keys_rotating"] == 1
     cluster.end()
-    operate(survivor, "cluster", "recover", "--accept-data-loss")
+    admin_output(survivor, "cluster", "recover", "--accept-data-loss")
     cluster.nodes = [survivor.start(same_port=True)]
     wait_until_rotated(survivor, 2)
     assert audit.metrics(survivor)["conclave_keys_rotating"] == 0
@@ -307,7 +300,7 @@ def test_keys_stay_out_of_files_and_core_dumps_and_old_keys_are_wiped(cluster, t
         assert {read(node.client(), name) for node in cluster.nodes for name in ("own", "default")} == {"a"}
     *old, new = generations
     assert new.recover_key(material)
-    operate(first, "operator", "snapshot", "save", tmp_path / "snapshot")
+    admin_output(first, "operator", "snapshot", "save", tmp_path / "snapshot")
     files = list(contents(tmp_path))
     assert not [name for keys in generations for name in keys.found_in(iter(files))]
     for node in cluster.nodes:

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from support import audit
+from support.admin import run_admin
 from support.findings import shown
 from support.functions import policy
 from support.identities import as_somebody
@@ -248,7 +248,7 @@ def test_batch_reads_and_explain_honour_a_deny_on_a_group(first, provider):
         sub = add_person(provider, groups=[group])
         for client in session_clients(first, provider, sub, role):
             assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
-        done = audit.run(
+        done = run_admin(
             first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn
         )
         assert json.loads(done.stdout)["decision"] == decision

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from support import audit
+from support.admin import admin_json
 from support.cluster import Cluster
 from support.node import ACCOUNT, Node
 from support.operator import conclave, refusal
@@ -200,8 +200,8 @@ def test_changing_or_disabling_sign_in_ends_sessions(
     url = browser.callback_url(login.url(), "alice")
     enable(first, provider, "--client-id", "another", "--force")
     assert_refused(browser.request(url), 400, "did not begin here")
-    assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []
-    audit.told(first, "sign-in", "disable")
+    assert admin_json(first, "sign-in", "sessions")[0]["sessions"] == []
+    admin_json(first, "sign-in", "disable")
     assert described() == {"enabled": False}
     assert_refused(browser.request(login.url()), 404, "conclave sign-in enable")
     assert error_of(session.renew) == (401, "TOKEN_EXPIRED")

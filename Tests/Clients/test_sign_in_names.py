@@ -10,6 +10,7 @@ import shlex
 import pytest
 
 from support import audit
+from support.admin import admin_json, run_admin
 from support.functions import policy
 from support.keys import outcome
 from support.marks import LONG, long_cases
@@ -42,7 +43,7 @@ def name_claim(first, provider):
 
 
 def explain(node: Node, name: str, secret: str):
-    return audit.run(node, "access", "explain", "--principal", name, "--action", "GetSecretValue", "--resource", secret)
+    return run_admin(node, "access", "explain", "--principal", name, "--action", "GetSecretValue", "--resource", secret)
 
 
 def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, secret: str, name: str, **claims) -> None:
@@ -52,12 +53,12 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     )
     for session in (login, bystander):
         session.client().get_secret_value(SecretId=secret)
-    found = audit.told(node, "audit", "search", "--principal", name, "--action", "GetSecretValue")
+    found = admin_json(node, "audit", "search", "--principal", name, "--action", "GetSecretValue")
     assert [record["userIdentity"]["arn"] for record in found] == [login.arn]
     assert len(audit.records(node, "--principal", name, "--action", "SignIn")) == 1
     answer = explain(node, name, secret)
     assert answer.returncode == 0 and json.loads(answer.stdout)["decision"] == "allowed", answer.stderr
-    (ended,) = audit.told(node, "sign-in", "end", name)
+    (ended,) = admin_json(node, "sign-in", "end", name)
     assert (ended["ended_sessions"], ended["people"]) == (1, [login.arn.rsplit("/", 1)[1]])
     assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
     assert [outcome(session.client().get_secret_value, SecretId=secret) for session in (login, bystander)] == [
@@ -111,7 +112,7 @@ def test_unverified_email_cannot_impersonate_a_colleague(first, provider, role, 
             "AccessDeniedException",
         ]
     assert json.loads(explain(first, address, guarded).stdout)["decision"] == "allowed"
-    assert audit.told(first, "sign-in", "end", address)[0]["ended_sessions"] == 2
+    assert admin_json(first, "sign-in", "end", address)[0]["ended_sessions"] == 2
 
 
 @LONG
@@ -175,7 +176,7 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, pr
 def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first, provider, role):
     browser = Browser(first, provider)
     page = browser.role_page(Login(first).url(), add_person(provider, email="hal@example.org"))
-    audit.told(first, "sign-in", "end", "hal@example.org")
+    admin_json(first, "sign-in", "end", "hal@example.org")
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
 
@@ -183,6 +184,6 @@ def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first, provi
 def test_explain_shell_quotes_the_email_in_its_suggested_command(first, provider, role):
     address = "x`id`$home|y@example.org"
     sign_in(first, provider, add_person(provider, email=address, email_verified=True), role)
-    done = audit.run(first, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin")
+    done = run_admin(first, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin")
     (advice,) = [change for change in json.loads(done.stdout)["changes"] if "conclave sign-in grant" in change]
     assert f"--email {shlex.quote(address)}" in advice and ACCOUNT in advice

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from support import audit
+from support.admin import admin_json
 from support.findings import shown
 from support.functions import call, policy
 from support.keys import outcome
@@ -283,4 +283,4 @@ def test_enable_tests_a_new_client_id_before_it_ends_sessions(first, provider, m
     with monkeypatch.context() as patch:
         patch.setattr(provider, "client_id", "renamed")
         enable(first, provider)
-        assert audit.told(first, "sign-in", "sessions")[0]["sessions"] == []
+        assert admin_json(first, "sign-in", "sessions")[0]["sessions"] == []

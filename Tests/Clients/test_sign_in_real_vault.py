@@ -12,6 +12,7 @@ from urllib.parse import urlencode, urlsplit
 import pytest
 
 from support import audit
+from support.admin import admin_json
 from support.company import certify
 from support.functions import policy
 from support.keys import outcome
@@ -123,5 +124,5 @@ def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make
     node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
     assert reads() == ["ok", "AccessDeniedException"]
 
-    assert audit.told(node, "sign-in", "end", "bob@example.org")[0]["ended_sessions"] == 1
+    assert admin_json(node, "sign-in", "end", "bob@example.org")[0]["ended_sessions"] == 1
     assert reads() == ["ok", "UnrecognizedClientException"] and error_of(logins[1].renew) == (401, "TOKEN_EXPIRED")

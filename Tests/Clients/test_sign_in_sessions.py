@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from support import audit
+from support.admin import admin_json, run_admin
 from support.cluster import Cluster
 from support.findings import WATCHED, shown, wait_for_finding
 from support.functions import ask, call, policy
@@ -99,7 +100,7 @@ def try_renew(login: Login) -> str:
 
 
 def sessions(node: Node, *arguments: str) -> list[dict]:
-    return audit.told(node, "sign-in", "sessions", *arguments)[0]["sessions"]
+    return admin_json(node, "sign-in", "sessions", *arguments)[0]["sessions"]
 
 
 def trust_policy(node: Node, role: str) -> dict:
@@ -310,7 +311,7 @@ def test_end_revokes_own_and_derived_sessions_on_every_node_and_audit_names_the_
     choosing = Login(first)
     browser = Browser(first, provider)
     page = browser.role_page(choosing.url(), listed["subject"])
-    assert audit.told(cluster.nodes[1], "sign-in", "end", email.upper()) == [
+    assert admin_json(cluster.nodes[1], "sign-in", "end", email.upper()) == [
         {"ended_sessions": 1, "other_regions": [], "people": [email]}
     ]
     for client in clients:
@@ -441,7 +442,7 @@ def test_explain_and_who_can_evaluate_the_trust_policy(first, provider):
     (sub, email) = new_person(provider, groups=[group])
 
     def explain(*more: str) -> dict:
-        return audit.told(
+        return admin_json(
             first, "access", "explain", "--principal", email, "--action", "sign-in", "--resource", role, *more
         )[0]
 
@@ -466,9 +467,9 @@ def test_mistyped_issuer_or_name_ends_no_session(first, provider):
     ]:
         with pytest.raises(AssertionError, match=f"{words}.*--force"):
             enable(first, provider, "--issuer", issuer)
-    assert [one["issuer"] for one in audit.told(first, "provider", "list")[0]["providers"]] == [provider.url]
+    assert [one["issuer"] for one in admin_json(first, "provider", "list")[0]["providers"]] == [provider.url]
     typo = email.replace("example", "exmple")
-    assert audit.told(first, "sign-in", "end", typo) == [
+    assert admin_json(first, "sign-in", "end", typo) == [
         {"ended_sessions": 0, "other_regions": [], "people": [], "similar_names": [email]}
     ]
     assert f"Did you mean {email}?" in conclave("sign-in", "end", typo, "--data-dir", first.data).stdout
@@ -479,7 +480,7 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
     def checked() -> dict:
         return {
             (one["name"], one["result"]): one["detail"]
-            for one in json.loads(audit.run(first, "sign-in", "check").stdout)["checks"]
+            for one in json.loads(run_admin(first, "sign-in", "check").stdout)["checks"]
         }
 
     group = new_name("group-")
@@ -514,7 +515,7 @@ def test_grants_for_a_previous_issuer_are_reported_replaced_and_revoked(first, p
         f"role/{role} ({provider.host}/old)" in checked()["roles", "warning"]
         and offered_roles(first, provider, sub) == []
     )
-    (answer,) = audit.told(first, "access", "explain", "--principal", email, "--action", "SignIn", "--resource", role)
+    (answer,) = admin_json(first, "access", "explain", "--principal", email, "--action", "SignIn", "--resource", role)
     assert f"{provider.host}/old" in answer["changes"][0]
     grant(first, "--group", group, role=role)
     assert trust_policy(first, role)["Statement"] == own and ("roles", "warning") not in checked()
@@ -553,7 +554,7 @@ def test_sessions_and_client_secret_survive_key_rotation_but_sessions_end_on_lim
         assert short.answer["expiresIn"] <= 3
         wait_for(lambda: try_renew(short) == "TOKEN_EXPIRED", 15, "the session limit", every=0.5)
         assert "Expired" in outcome(short.client().list_secrets) and try_renew(login) == "ok"
-        assert audit.told(first, "sign-in", "disable")[0]["ended_sessions"] >= 1
+        assert admin_json(first, "sign-in", "disable")[0]["ended_sessions"] >= 1
     finally:
         enable(first, provider, "--mfa-amr", "otp")
     assert (outcome(login.client().list_secrets), try_renew(login)) == (REVOKED, "TOKEN_EXPIRED")
@@ -588,7 +589,7 @@ def test_follower_region_signs_in_without_the_home_region_and_restore_revives_no
         login = sign_in(away, provider, sub, role)
         assert (outcome(login.renew().client().list_secrets), len(sessions(away))) == ("ok", 1)
         assert conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", away.data).returncode == 0
-        assert audit.told(away, "sign-in", "end", sub) == [
+        assert admin_json(away, "sign-in", "end", sub) == [
             {"ended_sessions": 1, "other_regions": [HOME], "people": [email]}
         ]
         regions.restore(away, tmp_path / "snapshot")

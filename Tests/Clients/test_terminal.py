@@ -8,7 +8,8 @@ import unicodedata
 import pytest
 
 from support import functions
-from support.audit import AUDITED, run
+from support.admin import run_admin
+from support.audit import AUDITED
 from support.keys import user
 from support.node import new_token
 from support.operator import conclave
@@ -59,7 +60,7 @@ def test_explain_escapes_a_tag_value(own_node):
     client.put_resource_policy(SecretId="tagged", ResourcePolicy=functions.policy(statement))
     query = ["--principal", somebody.arn, "--action", "secretsmanager:GetSecretValue", "--resource", "tagged"]
     assert_no_line_is_forged(conclave("access", "explain", *query, "--data-dir", own_node.data))
-    assert_escaped(run(own_node, "access", "explain", *query))
+    assert_escaped(run_admin(own_node, "access", "explain", *query))
 
 
 def test_import_escapes_a_rejected_name(node, tmp_path):
@@ -74,7 +75,7 @@ def test_exported_records_are_one_line_each_and_keep_their_text(audited):
         ).status
         == 200
     )
-    done = run(audited, "audit", "export", "--action", "CreateSecret")
+    done = run_admin(audited, "audit", "export", "--action", "CreateSecret")
     assert_escaped(done)
     [line] = done.stdout.splitlines()
     assert json.loads(line)["requestParameters"]["description"] == CONTROL_TEXT

@@ -11,7 +11,8 @@ from typing import Any
 
 import pytest
 
-from support.audit import metrics, records, told
+from support.admin import admin_json
+from support.audit import metrics, records
 from support.cluster import Cluster
 from support.functions import policy
 from support.keys import Identity, let, make_key, neighbour, user
@@ -230,7 +231,7 @@ def test_ended_sessions_get_no_changes_and_cursors_survive_key_rotation(home, fo
     sm.delete_secret(SecretId=folder + "a", ForceDeleteWithoutRecovery=True)
     idle = Watcher(home, watcher.who, Prefixes=[folder])
     with idle.begin(300) as connection:
-        told(home, "operator", "rotate-keys", "--end-sessions")
+        admin_json(home, "operator", "rotate-keys", "--end-sessions")
         sm.create_secret(Name=folder + "b")
         watcher.who = session(home)
         assert watcher.names() == [f"-{folder}a", folder + "b"]
@@ -276,7 +277,7 @@ def test_cursors_are_opaque_and_bad_input_is_refused(home):
 
 def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
     node = regions.away
-    told(node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    admin_json(node, "operator", "snapshot", "save", tmp_path / "snapshot")
     watcher = Watcher(node, Prefixes=[folder])
     regions.restore(node, tmp_path / "snapshot")
     # Grow the restored log beyond the cursor's position.

@@ -21,6 +21,7 @@ from harness.clock import LIBRARY, Clock
 from harness.network import free_ports
 from harness.system import write_whole
 from support import audit
+from support.admin import run_admin
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.marks import LONG
@@ -155,7 +156,7 @@ def test_node_with_a_wrong_clock_is_unhealthy(cluster):
         for asked in (leader, node):
             shown = conclave("cluster", "status", "--data-dir", asked.data)
             assert shown.returncode == 1 and f"The clock of node {number} is more than five minutes" in shown.stdout
-        rows = json.loads(audit.run(leader, "cluster", "status").stdout)["nodes"]
+        rows = json.loads(run_admin(leader, "cluster", "status").stdout)["nodes"]
         assert [row["clock"] for row in rows] == ["wrong" if row["id"] == number else "confirmed" for row in rows]
         wait_for(
             lambda: audit.metrics(leader)[f'conclave_peer_clock_ahead_seconds{{peer="{number}"}}'] > 7 * DAY,

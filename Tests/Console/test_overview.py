@@ -9,10 +9,10 @@ from looks import check
 from playwright.sync_api import expect
 
 from support import findings, functions
+from support.admin import admin_output
 from support.identities import document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
-from support.operator import conclave
 from support.waiting import wait_for
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -28,11 +28,6 @@ CODES = {
 
 def in_days(days):
     return (datetime.now(timezone.utc) + timedelta(days=days, hours=1)).strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
-def operate(node, *words):
-    done = conclave(*words, "--data-dir", node.data)
-    assert done.returncode == 0, done.stderr
 
 
 def card(console, title):
@@ -57,7 +52,7 @@ def node(tmp_path_factory):
     node = Node(tmp_path_factory.mktemp("overview"))
     try:
         node.init()
-        operate(node.start(), "cluster", "account", "set", ACCOUNT)
+        admin_output(node.start(), "cluster", "account", "set", ACCOUNT)
         sm = node.client()
         dates = {
             "prod/shop/tls": in_days(3),
@@ -187,7 +182,7 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
         "No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set"
     )
     expect(console.page.locator("main .good")).to_have_count(0)
-    operate(fresh_node, "cluster", "account", "set", ACCOUNT)
+    admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)
     console.go()
     expect(console.page.locator(".notice.good")).to_contain_text("Nothing needs attention")
     fresh_node.kill()
@@ -202,5 +197,5 @@ def test_accessibility_and_layout(window, reader, fresh_node):
     console.press("Show 2 more secret-expired")
     check(console, "overview-findings")
     check(window().load().sign_in(reader("prod/shop/")), "overview-reader")
-    operate(fresh_node, "cluster", "account", "set", ACCOUNT)
+    admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)
     check(window(fresh_node).load().sign_in(), "overview-empty")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import socketserver
 import ssl
-import subprocess
 import threading
 import urllib.request
 from collections.abc import Iterator
@@ -13,27 +12,16 @@ from contextlib import contextmanager
 from http.client import parse_headers
 from typing import Any
 
+from support.admin import admin_json, run_admin
 from support.certificates import Authority
 from support.node import Node
-from support.operator import conclave
 from support.waiting import wait_for
 
 AUDITED = ("--audit", "true", "--ops-listen", "127.0.0.1:0")
 
 
-def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
-    return conclave(*arguments, "--data-dir", node.data, "--format", "json")
-
-
-# Runs a command, asserts success, and parses each line of its output as JSON.
-def told(node: Node, *arguments: object) -> list[dict]:
-    done = run(node, *arguments)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return [json.loads(line) for line in done.stdout.splitlines()]
-
-
 def records(node: Node, *options: object) -> list[dict]:
-    return told(node, "audit", "export", *options)
+    return admin_json(node, "audit", "export", *options)
 
 
 # Waits until the trail has records of `action`, and returns them.
@@ -42,7 +30,7 @@ def awaited(node: Node, action: str, *options: object) -> list[dict]:
 
 
 def verdicts(node: Node) -> list[dict]:
-    return json.loads(run(node, "audit", "verify").stdout)["nodes"]
+    return json.loads(run_admin(node, "audit", "verify").stdout)["nodes"]
 
 
 def metrics(node: Node) -> dict[str, float]:

@@ -18,33 +18,20 @@ from botocore.config import Config
 
 from harness.network import free_ports
 from harness.process import START_SECONDS, STOP_SECONDS, NodeProcess
+from harness.program import ACCOUNT, REPOSITORY, executable
 from harness.sessions import new_client
 from harness.system import plain_environment
 from support.signing import SignedRequest, Signer
 from support.wire import Answer, Closed, Connection, PlainConnection, tls_context
 
-REPOSITORY = Path(__file__).resolve().parents[3]
-
 # Part of every secret value that a test stores, so that a value can be looked for where none may be.
 MARKER = "pl41nTextM4rk3rOfTh3T3sts"
 
 REGION = "us-east-1"
-ACCOUNT = "123456789012"
 ACCESS_KEY_ID = "AKIATESTCONCLAVE2345"
 
 # By then a node that stops has closed its side of idle connections.
 GOODBYE_SECONDS = 0.1
-
-
-def executable() -> str:
-    """CONCLAVE_BINARY, else the release build, else the debug build."""
-    if "CONCLAVE_BINARY" in os.environ:
-        return os.environ["CONCLAVE_BINARY"]
-    for kind in ("release", "debug"):
-        candidate = REPOSITORY / ".build" / kind / "conclave"
-        if candidate.exists():
-            return str(candidate)
-    raise FileNotFoundError("no conclave executable: swift build -c release --product conclave")
 
 
 def new_value(more: str = "") -> str:

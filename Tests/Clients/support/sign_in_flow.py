@@ -11,6 +11,7 @@ from urllib.parse import parse_qsl, urlencode, urlsplit
 import pytest
 
 from support import audit
+from support.admin import run_admin
 from support.cluster import Cluster
 from support.functions import policy
 from support.node import ACCOUNT, Node, new_name
@@ -93,7 +94,7 @@ def reconfigured(first: Node, provider: ScriptedProvider) -> Iterator[None]:
 
 
 def check(node: Node) -> tuple[int, dict]:
-    done = audit.run(node, "sign-in", "check")
+    done = run_admin(node, "sign-in", "check")
     return done.returncode, {
         (line["name"], line["result"]): line["detail"] for line in json.loads(done.stdout)["checks"]
     }
