@@ -34,7 +34,7 @@ CONSENSUS = re.compile(r"/(Engine|Proof)/")
 COMMENT = re.compile(r"(?://|#) (.*)")
 
 
-def places(page: str) -> set[str]:
+def citation_targets(page: str) -> set[str]:
     """Returns a page's citable places: numbered headings, numbered items as "SECTION.ITEM", and rules that begin a
     table row or paragraph.
     """
@@ -61,7 +61,7 @@ def citations(path: str, line: str) -> Iterator[tuple[str, str]]:
 
 
 def problems() -> Iterator[str]:
-    known = {name: places(page) for name, page in PAGES.items()}
+    known = {name: citation_targets(page) for name, page in PAGES.items()}
     search = ["grep", "-rInZ", "[0-9]", "Sources", "Tests", "Cluster", "Benchmarks", "docs/reference"]
     for match in (
         subprocess.run(search, cwd=ROOT, check=True, capture_output=True)

@@ -39,10 +39,10 @@ def descendants(command: Command, path: str) -> Iterator[tuple[str, Command]]:
         yield from descendants(one, f"{path} {one['commandName']}")
 
 
-def accepted(command: Command) -> set[str]:
+def accepted_flags(command: Command) -> set[str]:
     own = {f"--{name['name']}" for argument in command.get("arguments", []) for name in argument.get("names", [])}
     default = subcommands(command).get(DEFAULTS.get(command["commandName"], ""))
-    return own | BUILT_IN | (accepted(default) if default else set())
+    return own | BUILT_IN | (accepted_flags(default) if default else set())
 
 
 def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
@@ -55,7 +55,7 @@ def mistakes(command: Command, path: str, words: list[str]) -> Iterator[str]:
             else:
                 yield f"there is no command '{path} {name}'"
     elif not (children and words and not words[0].startswith("-")):  # Skips a placeholder for a subcommand.
-        yield from (f"'{path}' has no {flag}" for flag in flags(words) if flag not in accepted(command))
+        yield from (f"'{path}' has no {flag}" for flag in flags(words) if flag not in accepted_flags(command))
 
 
 def line_mistakes(program: Command, line: str) -> Iterator[str]:
@@ -103,7 +103,7 @@ def help_mistakes(program: Command, command: Command) -> Iterator[str]:
 
 
 def problems(root: Path, program: Command) -> Iterator[str]:
-    known = FOREIGN.union(*(accepted(command) for _, command in descendants(program, "conclave")))
+    known = FOREIGN.union(*(accepted_flags(command) for _, command in descendants(program, "conclave")))
     for script in (*root.glob("Cluster/*"), *root.glob("Tests/*"), *root.glob("Benchmarks/*"), *root.glob("Deploy/*")):
         if script.is_file() and not script.suffix:
             known |= script_flags(root, str(script.relative_to(root)))

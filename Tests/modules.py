@@ -49,7 +49,7 @@ class Module:
     imports: dict[str, Path]
 
 
-def read_picture(page: str) -> Iterator[tuple[str, Position]]:
+def read_diagram(page: str) -> Iterator[tuple[str, Position]]:
     block = re.search(r"^```text\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     folder = ""
     for number, line in enumerate(block[1].splitlines() if block else []):
@@ -71,7 +71,7 @@ def read_modules(root: Path) -> dict[str, Module]:
     return modules
 
 
-def picture_mismatches(modules: dict[str, Module], picture: list[tuple[str, Position]]) -> Iterator[str]:
+def diagram_mismatches(modules: dict[str, Module], picture: list[tuple[str, Position]]) -> Iterator[str]:
     for name, place in picture:
         if name not in modules or modules[name].folder != place.folder:
             yield f"{PAGE}: the picture has {name}, but there is no Sources/{place.folder}/{name}"
@@ -113,7 +113,7 @@ def stray_value_calls(root: Path) -> Iterator[str]:
                     yield f"{path}:{number}: only {VALUE_FOLDERS[-1]} may encrypt or open a secret's value"
 
 
-def impurities(root: Path) -> Iterator[str]:
+def purity_violations(root: Path) -> Iterator[str]:
     for file in sorted(root.glob("Sources/Engine/Raft/**/*.swift")):
         for number, line in enumerate(file.read_text().splitlines(), 1):
             if IMPURE.search(line.partition("//")[0]):
@@ -125,9 +125,9 @@ def impurities(root: Path) -> Iterator[str]:
 
 def problems(root: Path) -> Iterator[str]:
     modules = read_modules(root)
-    picture = list(read_picture((root / PAGE).read_text()))
+    picture = list(read_diagram((root / PAGE).read_text()))
     if picture:
-        yield from picture_mismatches(modules, picture)
+        yield from diagram_mismatches(modules, picture)
     else:
         yield f"{PAGE}: there is no picture of the modules in a `text` block"
     yield from upward_imports(modules, dict(picture))
@@ -135,7 +135,7 @@ def problems(root: Path) -> Iterator[str]:
         if chain := import_chain_to_nio(modules, name):
             yield f"{name} must not depend on NIO: {' imports '.join(chain)}"
     yield from stray_value_calls(root)
-    yield from impurities(root)
+    yield from purity_violations(root)
 
 
 if __name__ == "__main__":

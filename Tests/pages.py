@@ -127,7 +127,7 @@ def broken_tables(root: Path, page: Path) -> Iterator[str]:
                 yield f"{function} is not in {', '.join(str(file.relative_to(root)) for file in named)}"
 
 
-def unlisted(root: Path) -> Iterator[str]:
+def unlisted_pages(root: Path) -> Iterator[str]:
     """Yields an error for each page that no index lists. docs/reference has its own index."""
     listed = {file for index in root.glob("docs/**/README.md") for file, _, _ in links(index)} | {
         root / "docs/README.md"
@@ -152,7 +152,7 @@ def problems(root: Path) -> Iterator[str]:
     for path in paths:
         if path.startswith(FOLDERS) and path != OWN_TEST and (root / path).is_file():
             yield from (f"{path}: {problem}" for problem in broken_references(root, root / path))
-    yield from unlisted(root)
+    yield from unlisted_pages(root)
 
 
 if __name__ == "__main__":

@@ -168,7 +168,7 @@ def read_milliseconds(node: Node, name: str) -> list[float]:
 
 def measure_pages(table: Table, console: Console, size: int) -> None:
     console.page.wait_for_load_state("networkidle")
-    console.front.wait_for()
+    console.active_area.wait_for()
     kilobytes = console.page.evaluate(TRANSFERRED_BYTES_SCRIPT) / 1000
     row = "the first page: sign-in and overview with their calls, KB"
     table.add(row, f"{kilobytes:.0f}", goal=f"< {FIRST_PAGE_KILOBYTES}", met=kilobytes < FIRST_PAGE_KILOBYTES)
@@ -178,7 +178,7 @@ def measure_pages(table: Table, console: Console, size: int) -> None:
         console.page.evaluate(RENDER_TIMER_SCRIPT)
         console.enter("Search", f"ICE-{size - offset:06d}")
         taken.append(console.page.evaluate("() => window.taken"))
-        console.lists([name_of(size - offset, size)])
+        console.assert_rows([name_of(size - offset, size)])
     table.add(
         "from the last key to the list, with a pause of 150 ms for more keys, ms", f"{statistics.median(taken):.0f}"
     )

@@ -146,7 +146,7 @@ def measure_handovers(table: Table, conclave: Conclave, times: int) -> None:
             conclave.cluster.wait_until_healthy()
             old = conclave.node(LEADER)
             began = time.monotonic()
-            conclave.cluster.ask(lambda data: conclave.cluster.program.transfer(data, None))
+            conclave.cluster.run_on_any_node(lambda data: conclave.cluster.program.transfer(data, None))
             ended = time.monotonic()
             wait_for(lambda: conclave.node(LEADER) is not old, DEADLINE_SECONDS, "another leader")
             calls = []

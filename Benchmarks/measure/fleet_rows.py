@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from support.node import resident_bytes
-from support.programs import installed
+from support.programs import install_packages
 from support.wire import Connection, tls_context
 
 from .clusters import NODES
@@ -204,7 +204,7 @@ def open_idle_connections(fleet: Fleet, stack: ExitStack) -> float:
 def start_peers(names: set[str], place: Path, stack: ExitStack, secrets: int) -> list[Store]:
     peers: list[Store] = []
     if "Vault" in names:
-        if prefix := installed("vault=2"):
+        if prefix := install_packages("vault=2"):
             say("Vault is filled")
             peers.append(Vault(place / "vault", stack, prefix / "bin" / "vault", secrets))
         else:

@@ -55,7 +55,7 @@ def costs_at(conclave: Conclave, place: Path, size: int, versions: int, seconds:
     memory = max(resident_bytes(pid) for pid in pids)
 
     began = time.monotonic()
-    conclave.cluster.ask(lambda data: conclave.cluster.program.save(data, place / "snapshot"))
+    conclave.cluster.run_on_any_node(lambda data: conclave.cluster.program.save(data, place / "snapshot"))
     save = time.monotonic() - began
     (place / "snapshot").unlink()
 

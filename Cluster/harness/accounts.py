@@ -23,7 +23,7 @@ class Caller:
     def call(self, operation: str, **parameters: Any) -> Answer:
         return self._endpoints.call(random.choice(self._endpoints.nodes()), operation, **parameters)
 
-    def insist(self, operation: str, **parameters: Any) -> dict[str, Any]:
+    def call_with_retries(self, operation: str, **parameters: Any) -> dict[str, Any]:
         """Retries the call until it succeeds. Use it only for calls that are safe to repeat.
 
         :raises NotInTime: if the call does not succeed in time.
@@ -39,12 +39,14 @@ class Caller:
 def share_key(home: Cluster, other: Cluster) -> None:
     """Makes all clients in both regions sign as one new user, created in the account's home region."""
     iam = Caller(home, "iam")
-    iam.insist("create_user", UserName="clients")
-    iam.insist("attach_user_policy", UserName="clients", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess")
-    key = iam.insist("create_access_key", UserName="clients")["AccessKey"]
+    iam.call_with_retries("create_user", UserName="clients")
+    iam.call_with_retries(
+        "attach_user_policy", UserName="clients", PolicyArn="arn:aws:iam::aws:policy/AdministratorAccess"
+    )
+    key = iam.call_with_retries("create_access_key", UserName="clients")["AccessKey"]
     for cluster in (home, other):
         cluster.use_key(key["AccessKeyId"], key["SecretAccessKey"])
-    Caller(other).insist("list_secrets")
+    Caller(other).call_with_retries("list_secrets")
 
 
 def set_user(pair: tuple[Cluster, Cluster], name: str, is_there: bool) -> str:
@@ -69,7 +71,8 @@ def wait_for_users(one: Cluster, other: Cluster) -> None:
 
     def agree() -> bool:
         here, there = (
-            {user["UserName"] for user in iam.insist("list_users", MaxItems=1000)["Users"]} for iam in callers
+            {user["UserName"] for user in iam.call_with_retries("list_users", MaxItems=1000)["Users"]}
+            for iam in callers
         )
         return here == there and all((name in here) == is_there for name, is_there in one.users.items())
 

@@ -109,9 +109,9 @@ class Cluster(NodeGroup[Node]):
         """From then on, each can have replicas of the other's secrets, and this one is home to the account."""
         token = self._folder / "region-token"
         token.touch(0o600)
-        token.write_text(partner.ask(partner.program.region_token))
+        token.write_text(partner.run_on_any_node(partner.program.region_token))
         endpoints = [node.addresses.peer_advertise for node in partner.nodes.values()]
-        self.ask(lambda data: self.program.add_region(data, partner.region, endpoints, token))
+        self.run_on_any_node(lambda data: self.program.add_region(data, partner.region, endpoints, token))
         self.partner, partner.partner = partner, self
         partner.users = self.users
         self.operate("accounts", "share", partner.region)
@@ -119,7 +119,7 @@ class Cluster(NodeGroup[Node]):
 
     def operate(self, *arguments: str) -> Any:
         """`conclave region ...`"""
-        return self.ask(lambda data: self.program.region(data, *arguments))
+        return self.run_on_any_node(lambda data: self.program.region(data, *arguments))
 
     def join(self) -> Node:
         """A new node that becomes a voter.
@@ -133,7 +133,7 @@ class Cluster(NodeGroup[Node]):
         """The same, without waiting for it to serve."""
         if self._next_slot > self.network.slots_max:
             raise Refused("no place is left for another node in this run")
-        token = self.ask(self.program.token)
+        token = self.run_on_any_node(self.program.token)
         node = self._place()
         node.start(join=self._others(node), token=token)
         self.nodes[node.slot] = node
@@ -141,7 +141,7 @@ class Cluster(NodeGroup[Node]):
 
     def rejoin(self, node: Node) -> None:
         """Starts a node that may or may not have become a member before it was killed."""
-        node.start(join=self._others(node), token=self.ask(self.program.token))
+        node.start(join=self._others(node), token=self.run_on_any_node(self.program.token))
 
     def _others(self, node: Node) -> list[str]:
         return [other.addresses.peer_advertise for other in self.nodes.values() if other is not node]
@@ -174,7 +174,7 @@ class Cluster(NodeGroup[Node]):
                 node.start()
                 node.wait_until_serving()
         self.wait_until_healthy()
-        self.ask(self.program.finish_upgrade)
+        self.run_on_any_node(self.program.finish_upgrade)
         wait_for(lambda: self.level() > self._held_level, HEALTH_SECONDS, "the cluster's level to rise")
 
     # -- what the cluster says

@@ -21,12 +21,12 @@ class ScheduledDeletions:
         self._secrets = Caller(cluster)
         self._keys = Caller(cluster, "kms")
         self._name = "scheduled/deletion"
-        self._secrets.insist(
+        self._secrets.call_with_retries(
             "create_secret", Name=self._name, SecretString="recoverable", ClientRequestToken=str(uuid.uuid4())
         )
-        self._secrets.insist("delete_secret", SecretId=self._name, RecoveryWindowInDays=WINDOW_DAYS)
-        self._key = self._keys.insist("create_key")["KeyMetadata"]["KeyId"]
-        self._keys.insist("schedule_key_deletion", KeyId=self._key, PendingWindowInDays=WINDOW_DAYS)
+        self._secrets.call_with_retries("delete_secret", SecretId=self._name, RecoveryWindowInDays=WINDOW_DAYS)
+        self._key = self._keys.call_with_retries("create_key")["KeyMetadata"]["KeyId"]
+        self._keys.call_with_retries("schedule_key_deletion", KeyId=self._key, PendingWindowInDays=WINDOW_DAYS)
 
     def check(self) -> list[str]:
         """Returns a finding for each resource that was destroyed early. The cluster must be healthy again."""

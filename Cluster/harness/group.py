@@ -27,7 +27,7 @@ class NodeGroup(ABC, Generic[N]):
     def all_nodes(self) -> Collection[N]:
         """The members, and the nodes that are joining."""
 
-    def ask(self, command: Callable[[Path], T], *, but: N | None = None) -> T:
+    def run_on_any_node(self, command: Callable[[Path], T], *, but: N | None = None) -> T:
         """Runs `command` on the data directory of each running node except `but`, and returns the first answer.
 
         :raises Refused: with the last refusal, if no node answers."""
@@ -43,7 +43,7 @@ class NodeGroup(ABC, Generic[N]):
 
     def status(self) -> Status | None:
         try:
-            return self.ask(self.program.status)
+            return self.run_on_any_node(self.program.status)
         except Refused:
             return None
 

@@ -26,12 +26,12 @@ class Transfer(Fault):
     def begin(self) -> str:
         target = self.rng.choice([None, *self.running()])
         if target is None:
-            self.cluster.ask(lambda data: self.cluster.program.transfer(data, None))
+            self.cluster.run_on_any_node(lambda data: self.cluster.program.transfer(data, None))
             return "leadership handed to anybody"
         member = self.cluster.member_id(target)
         if member is None:
             raise Refused(f"{target} is not known as a member")
-        self.cluster.ask(lambda data: self.cluster.program.transfer(data, member))
+        self.cluster.run_on_any_node(lambda data: self.cluster.program.transfer(data, member))
         return f"leadership handed to {target}"
 
 
@@ -47,7 +47,7 @@ class RotateKeys(Fault):
         return "" if abilities.change_release else "the upgrade is held"
 
     def begin(self) -> str:
-        self.cluster.ask(self.cluster.program.rotate_keys)
+        self.cluster.run_on_any_node(self.cluster.program.rotate_keys)
         return "new keys are asked for"
 
 
@@ -168,7 +168,7 @@ class Membership(Fault):
         if number is None:
             raise Refused(f"{new} is not known as a member")
         known = number
-        self.cluster.ask(lambda data: self.cluster.program.replace(data, member, known))
+        self.cluster.run_on_any_node(lambda data: self.cluster.program.replace(data, member, known))
         self._gone(old)
         return new
 
@@ -196,7 +196,7 @@ class Membership(Fault):
     def _remove(self, old: Node, member: int) -> None:
         asked = time.monotonic_ns()
         # A node that is removed ends, perhaps before it has answered.
-        self.cluster.ask(lambda data: self.cluster.program.remove(data, member), but=old)
+        self.cluster.run_on_any_node(lambda data: self.cluster.program.remove(data, member), but=old)
         self.cluster.recorded_until[old.slot] = asked
         self._gone(old)
 

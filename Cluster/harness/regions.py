@@ -87,7 +87,7 @@ class ChangeLeaders(RegionFault):
 
     def begin(self) -> str:
         for cluster in self.both:
-            cluster.ask(partial(cluster.program.transfer, to=None))
+            cluster.run_on_any_node(partial(cluster.program.transfer, to=None))
         return "leadership handed over in both regions"
 
 

@@ -96,7 +96,7 @@ class Replica(Object):
                 self._write(client, side)
         elif self._promotion is not None and self._primary.count >= self._promotion:
             if self._should_force:
-                self._insist(client)
+                self._force_replication(client)
             else:
                 self._promote(client)
 
@@ -127,7 +127,7 @@ class Replica(Object):
             side.last = value
             side.count += 1
 
-    def _insist(self, client: Client) -> None:
+    def _force_replication(self, client: Client) -> None:
         """Requests replication again with forced overwrite. A request made before a promotion must not affect the
         promoted secret.
 

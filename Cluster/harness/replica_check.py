@@ -43,8 +43,8 @@ class SecretHistory:
 
     def __init__(self, lines: Iterable[Line], losses: Losses) -> None:
         self.lines = sorted(lines, key=lambda line: int(line["call"]))
-        self.own = {line["args"]["value"] for line in self._of("put", "replica")}
-        self.promoted = min((line["return"] for line in self._answered("promote")), default=None)
+        self.own = {line["args"]["value"] for line in self._calls("put", "replica")}
+        self.promoted = min((line["return"] for line in self._successful_calls("promote")), default=None)
         made = self.lines[0]
         lost = min(
             (begin for begin, end in losses.get(made.get("args", {}).get("region"), ()) if made["call"] < end),
@@ -54,16 +54,16 @@ class SecretHistory:
         # be lost, and a rejoining region receives only labelled versions.
         self.taken_over = None if lost is None or (self.promoted is not None and self.promoted < lost) else lost
 
-    def _of(self, op: str, side: str | None = None) -> list[Line]:
+    def _calls(self, op: str, side: str | None = None) -> list[Line]:
         return [line for line in self.lines if line["op"] == op and line.get("args", {}).get("in") == side]
 
-    def _answered(self, op: str, side: str | None = None) -> list[Line]:
-        return [line for line in self._of(op, side) if line["outcome"] == "ok"]
+    def _successful_calls(self, op: str, side: str | None = None) -> list[Line]:
+        return [line for line in self._calls(op, side) if line["outcome"] == "ok"]
 
     def _age(self, version: int) -> Age:
         return version in self.own, version
 
-    def broken(self) -> list[str]:
+    def violations(self) -> list[str]:
         """Returns a description of each violated guarantee."""
         return [
             *self._phantom_reads(),
@@ -79,7 +79,7 @@ class SecretHistory:
 
     def _refusals(self) -> Iterable[str]:
         """Only a primary that was taken over may refuse writes."""
-        for line in (*self._of("put", "primary"), *self._of("put", "replica")):
+        for line in (*self._calls("put", "primary"), *self._calls("put", "replica")):
             if (
                 line["outcome"] == "fail"
                 and line.get("code") in DECIDED
@@ -89,16 +89,16 @@ class SecretHistory:
 
     def _phantom_reads(self) -> Iterable[str]:
         begun: dict[int, int] = {0: 0}
-        for line in (*self._of("put", "primary"), *self._of("put", "replica")):
+        for line in (*self._calls("put", "primary"), *self._calls("put", "replica")):
             begun.setdefault(line["args"]["value"], line["call"])
         had = (
-            {version for line in self._answered("settle", "primary") for version in line["result"]["versions"]}
+            {version for line in self._successful_calls("settle", "primary") for version in line["result"]["versions"]}
             | self.own
             | {0}
         )
         if self.taken_over is not None:
-            had |= {line["args"]["value"] for line in self._of("put", "primary") if line["outcome"] != "fail"}
-        for line in self._answered("get"):
+            had |= {line["args"]["value"] for line in self._calls("put", "primary") if line["outcome"] != "fail"}
+        for line in self._successful_calls("get"):
             version = line["result"]["value"]
             if version not in had or begun.get(version, line["return"]) >= line["return"]:
                 yield f"showed version {version}, which its primary did not have: {line}"
@@ -107,11 +107,13 @@ class SecretHistory:
         """A read must not return a version older than an earlier read, or than a write that the replica's region
         acknowledged.
         """
-        known = [(line["return"], self._age(line["result"]["value"])) for line in self._answered("get")]
-        known += [(line["return"], self._age(line["args"]["value"])) for line in self._answered("put", "replica")]
+        known = [(line["return"], self._age(line["result"]["value"])) for line in self._successful_calls("get")]
+        known += [
+            (line["return"], self._age(line["args"]["value"])) for line in self._successful_calls("put", "replica")
+        ]
         known.sort(reverse=True)
         newest = self._age(0)
-        for line in self._answered("get"):
+        for line in self._successful_calls("get"):
             while known and known[-1][0] < line["call"]:
                 newest = max(newest, known.pop()[1])
             if self._age(line["result"]["value"]) < newest:
@@ -124,39 +126,45 @@ class SecretHistory:
     def _late_updates(self) -> Iterable[str]:
         if self.promoted is None:
             return
-        shown = {line["result"]["value"] for line in self._answered("get") if line["call"] > self.promoted} - self.own
+        shown = {
+            line["result"]["value"] for line in self._successful_calls("get") if line["call"] > self.promoted
+        } - self.own
         if len(shown) > 1:
             yield f"followed its former primary after its promotion: it showed versions {sorted(shown)}"
 
     def _lost_writes(self) -> Iterable[str]:
         """Every acknowledged write to a promoted replica must survive; after a takeover, only the newest must."""
-        answered = {line["args"]["value"] for line in self._answered("put", "replica")}
+        answered = {line["args"]["value"] for line in self._successful_calls("put", "replica")}
         if self.taken_over is not None:
             answered = set(sorted(answered)[-1:])
-        for line in self._answered("settle", "replica"):
+        for line in self._successful_calls("settle", "replica"):
             if lost := answered - set(line["result"]["versions"]):
                 yield f"lost versions {sorted(lost)}, whose writes its region had answered"
 
     def _stale_reads(self) -> Iterable[str]:
         """Checks the final reads, which go to every node at the end of the run."""
-        settled = max((line["return"] for line in self._answered("settle", "replica")), default=None)
+        settled = max((line["return"] for line in self._successful_calls("settle", "replica")), default=None)
         # A promotion may have succeeded without being acknowledged.
-        is_promoted = any(line["outcome"] != "fail" for line in self._of("promote"))
+        is_promoted = any(line["outcome"] != "fail" for line in self._calls("promote"))
         if settled is None or is_promoted:
             return
         # A former primary keeps its undelivered versions, but without labels.
         newest = {
             max(line["result"]["labelled"])
             for side in ("primary", "replica")
-            for line in self._answered("settle", side)
+            for line in self._successful_calls("settle", side)
         }
         if self.taken_over is not None and len(newest) > 1:
             yield f"differs from its former primary after the rejoin: versions {sorted(newest)}"
         last = max(
-            (line["args"]["value"] for line in self._answered("put", "primary") if self._is_before_takeover(line)),
+            (
+                line["args"]["value"]
+                for line in self._successful_calls("put", "primary")
+                if self._is_before_takeover(line)
+            ),
             default=0,
         )
-        for line in self._answered("get"):
+        for line in self._successful_calls("get"):
             if line["call"] > settled and line["result"]["value"] < last:
                 yield f"never came to version {last}: {line}"
 
@@ -166,12 +174,12 @@ class SecretHistory:
         """
         readings = sorted(
             (line["return"], line["result"]["value"])
-            for line in self._answered("get")
+            for line in self._successful_calls("get")
             if line["result"]["value"] not in self.own
             and (self.promoted is None or line["return"] < self.promoted)
             and self._is_before_takeover(line)
         )
-        writes = sorted((line["args"]["value"], line["return"]) for line in self._answered("put", "primary"))
+        writes = sorted((line["args"]["value"], line["return"]) for line in self._successful_calls("put", "primary"))
         arrivals = []
         for seen, shown in readings:
             while writes and writes[0][0] <= shown:
@@ -193,12 +201,12 @@ class Lag:
 
     def __str__(self) -> str:
         return (
-            f"in calm {spread(self.in_calm)}; under faults {spread(self.under_faults)}; "
+            f"in calm {describe_durations(self.in_calm)}; under faults {describe_durations(self.under_faults)}; "
             f"{self.convergence:.1f} s after the last healing all was there"
         )
 
 
-def spread(seconds: list[float]) -> str:
+def describe_durations(seconds: list[float]) -> str:
     if not seconds:
         return "no versions"
     return f"median {quantile_of(seconds, 0.5):.2f} s, longest {max(seconds):.2f} s ({len(seconds)} versions)"
@@ -223,7 +231,7 @@ def check(lines: Iterable[Line], healed: int, stopped: int, losses: Losses | Non
     for line in lines:
         by_key[line["key"]].append(line)
     secrets = {key: SecretHistory(of_key, losses or {}) for key, of_key in by_key.items()}
-    broken = {key: promises for key, secret in secrets.items() if (promises := secret.broken())}
+    broken = {key: promises for key, secret in secrets.items() if (promises := secret.violations())}
     seen = lag([arrival for secret in secrets.values() for arrival in secret.arrivals()], healed, stopped)
     if seen.convergence > CONVERGENCE_SECONDS:
         broken["all secrets"] = [f"came late: {seen}"]

@@ -47,9 +47,9 @@ class TakeOver(RegionFault):
         is_killed = self.rng.random() < 0.5
         try:
             self._prepare(lost, heir)
-            self._lose(lost, heir, is_killed)
+            self._lose_region(lost, heir, is_killed)
             plan = operate(heir, "promote", "--from", lost.region, "--accept-data-loss")
-            self._callers[heir].insist("put_secret_value", SecretId=self._key, **self._version(PROMOTED))
+            self._callers[heir].call_with_retries("put_secret_value", SecretId=self._key, **self._version(PROMOTED))
             self._rejoin(lost, heir)
         finally:
             lost.losses.append((began, time.monotonic_ns()))
@@ -79,17 +79,17 @@ class TakeOver(RegionFault):
         """Waits for two rounds of deliveries. Everything written before them has then arrived, and must survive the
         promotion.
         """
-        self._callers[lost].insist(
+        self._callers[lost].call_with_retries(
             "create_secret", Name=self._key, AddReplicaRegions=[{"Region": heir.region}], **self._version(FIRST)
         )
         self._wait_for_version(heir, FIRST)
-        self._callers[lost].insist("put_secret_value", SecretId=self._key, **self._version(SHARED))
+        self._callers[lost].call_with_retries("put_secret_value", SecretId=self._key, **self._version(SHARED))
         self._wait_for_version(heir, SHARED)
         wait_for_users(lost, heir)
 
-    def _lose(self, lost: Cluster, heir: Cluster, is_killed: bool) -> None:
+    def _lose_region(self, lost: Cluster, heir: Cluster, is_killed: bool) -> None:
         lost.network.cut(both_ways(lost.nodes.values(), heir.nodes.values()))
-        self._callers[lost].insist("put_secret_value", SecretId=self._key, **self._version(LATE))
+        self._callers[lost].call_with_retries("put_secret_value", SecretId=self._key, **self._version(LATE))
         # A home region that is cut off still accepts this user, which must be gone after the rejoin.
         late = f"late-{self.rng.getrandbits(48):x}"
         Caller(lost, "iam").call("create_user", UserName=late)

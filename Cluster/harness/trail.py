@@ -24,7 +24,7 @@ SHOWN_MAX = 5
 LATE_SECONDS = 60
 
 
-def must_outlive(call: dict[str, Any], gone: Mapping[int, int]) -> bool:
+def must_have_record(call: dict[str, Any], gone: Mapping[int, int]) -> bool:
     """Whether the call's record must exist although its node is gone. For `gone`, see `Cluster.recorded_until`."""
     return call["node"] in gone and call["returned"] < gone[call["node"]]
 
@@ -45,8 +45,8 @@ def compare(
     outliving = 0
     for call in calls:
         seen.update(call["saw"])
-        outliving += bool(call["request"] and must_outlive(call, gone))
-        if call["node"] in members or must_outlive(call, gone):
+        outliving += bool(call["request"] and must_have_record(call, gone))
+        if call["node"] in members or must_have_record(call, gone):
             answered.add(call["request"])
             sent.add(call["brings"])
     answered.discard(None)
@@ -82,14 +82,14 @@ def search_last_answers(cluster: Cluster, calls: Iterable[dict[str, Any]]) -> li
     The export already covers all records, but a search reads the trail in the opposite direction.
     """
     outliving = sorted(
-        (call for call in calls if call["request"] and must_outlive(call, cluster.recorded_until)),
+        (call for call in calls if call["request"] and must_have_record(call, cluster.recorded_until)),
         key=lambda call: call["returned"],
     )
     last = {call["node"]: call["request"] for call in outliving}
     return [
         f"audit search does not find {request}, which node {node} answered"
         for node, request in last.items()
-        if not cluster.ask(partial(cluster.program.search_request, request=request))
+        if not cluster.run_on_any_node(partial(cluster.program.search_request, request=request))
     ]
 
 
@@ -98,8 +98,8 @@ def check(cluster: Cluster, call_files: list[Path]) -> tuple[list[str], str]:
     deadline = time.monotonic() + LATE_SECONDS
     while True:
         try:
-            cluster.ask(cluster.program.verify_trails)
-            records = cluster.ask(cluster.program.audit_records)
+            cluster.run_on_any_node(cluster.program.verify_trails)
+            records = cluster.run_on_any_node(cluster.program.audit_records)
             unfound = search_last_answers(cluster, lines(call_files))
         except Refused as refused:
             return [f"the audit trails are not whole: {refused}"], "not whole"

@@ -104,14 +104,14 @@ class Writer:
         self._stop = stop
         # Whether an attempt for this secret has an unknown outcome, and so may still take effect later.
         self._has_unknown_outcome = False
-        self._user = self._ask(self._iam, "create_user", UserName=USER).response["User"]["Arn"]
-        key = self._ask(self._iam, "create_access_key", UserName=USER).response["AccessKey"]
+        self._user = self._retry_until_answered(self._iam, "create_user", UserName=USER).response["User"]["Arn"]
+        key = self._retry_until_answered(self._iam, "create_access_key", UserName=USER).response["AccessKey"]
         self.user_key = Credentials(key["AccessKeyId"], key["SecretAccessKey"])
 
     def _call(self, service: Endpoints, operation: str, **parameters: Any) -> Answer:
         return service.call(self._rng.choice(service.nodes()), operation, **parameters)
 
-    def _ask(self, service: Endpoints, operation: str, **parameters: Any) -> Answer:
+    def _retry_until_answered(self, service: Endpoints, operation: str, **parameters: Any) -> Answer:
         """Retries until the call succeeds or is refused. The cluster must be healthy."""
 
         def answers() -> list[Answer]:
@@ -120,7 +120,7 @@ class Writer:
 
         return wait_for(answers, TIMEOUT_SECONDS, f"an answer to {operation} for the watchers")[0]
 
-    def _insist(self, service: Endpoints, operation: str, **parameters: Any) -> None:
+    def _retry_until_success(self, service: Endpoints, operation: str, **parameters: Any) -> None:
         """Retries until the call succeeds. A refused deletion counts as success, since an earlier attempt has performed
         it.
         """
@@ -133,7 +133,7 @@ class Writer:
 
     def _write(self, name: str, step: int, operation: str, **parameters: Any) -> None:
         self.secrets.setdefault(name, WriteLog()).called[step] = time.monotonic_ns()
-        self._insist(self._manager, operation, **parameters)
+        self._retry_until_success(self._manager, operation, **parameters)
 
     def _put(self, name: str, step: int) -> None:
         self._write(
@@ -148,7 +148,9 @@ class Writer:
     def _allow(self, name: str) -> None:
         """Allows the user to read this secret and no other."""
         document = policy("Allow", f"arn:aws:secretsmanager:*:*:secret:{name}-??????")
-        self._insist(self._iam, "put_user_policy", UserName=USER, PolicyName="read", PolicyDocument=document)
+        self._retry_until_success(
+            self._iam, "put_user_policy", UserName=USER, PolicyName="read", PolicyDocument=document
+        )
 
     def _run_lifecycle(self, name: str) -> None:
         self._has_unknown_outcome = False
@@ -162,7 +164,7 @@ class Writer:
         if is_grant_settled and self._rng.random() < 0.5:
             self._allow("nothing")
         else:
-            self._insist(
+            self._retry_until_success(
                 self._manager,
                 "put_resource_policy",
                 SecretId=name,
@@ -183,7 +185,7 @@ class Writer:
     def settle(self) -> None:
         """Reads the final state of each secret. No request may still be in flight."""
         for name, secret in self.secrets.items():
-            answer = self._ask(self._manager, "describe_secret", SecretId=name)
+            answer = self._retry_until_answered(self._manager, "describe_secret", SecretId=name)
             if answer.kind == "refused":
                 secret.final = None if secret.first_hidden is None else DELETED
             elif "DeletedDate" in answer.response:

@@ -10,7 +10,7 @@ import pytest
 
 from support.marks import IS_LONG, LONG
 from support.node import REPOSITORY
-from support.release import previous
+from support.release import previous_executable
 
 SECONDS = int(os.environ.get("CONCLAVE_CHAOS_SECONDS") or (60 if IS_LONG else 30))
 
@@ -50,4 +50,4 @@ def test_guarantees_hold_when_nodes_are_destroyed() -> None:
 @LONG
 @pytest.mark.parametrize("release", [(), ("--last",)], ids=["first release", "last release"])
 def test_guarantees_hold_with_nodes_of_an_earlier_release(release: tuple[str, ...]) -> None:
-    chaos("--previous", previous(*release), "--nemeses", "release,kill,partition,transfer,membership")
+    chaos("--previous", previous_executable(*release), "--nemeses", "release,kill,partition,transfer,membership")

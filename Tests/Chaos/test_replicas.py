@@ -20,7 +20,7 @@ class History:
     def __init__(self) -> None:
         self.lines: list[dict[str, Any]] = []
 
-    def tell(
+    def record(
         self, op: str, side: str | None = None, *, at: float | None = None, outcome: str = "ok", **more: Any
     ) -> History:
         call = int((len(self.lines) if at is None else at) * SECOND)
@@ -45,76 +45,88 @@ class History:
         return self
 
     def write(self, value: int, side: str = "primary", **more: Any) -> History:
-        return self.tell("put", side, value=value, **more)
+        return self.record("put", side, value=value, **more)
 
     def read(self, value: int, **more: Any) -> History:
-        return self.tell("get", value=value, **more)
+        return self.record("get", value=value, **more)
 
     def end(self, primary: list[int], replica: list[int], shown: int) -> History:
-        self.tell("settle", "primary", at=70, versions=primary, labelled=primary[-2:])
-        self.tell("settle", "replica", at=71, versions=replica, labelled=replica[-2:])
+        self.record("settle", "primary", at=70, versions=primary, labelled=primary[-2:])
+        self.record("settle", "replica", at=71, versions=replica, labelled=replica[-2:])
         return self.read(shown, at=72)
 
-    def broken(self) -> str:
+    def violations(self) -> str:
         verdict, _ = check(self.lines, HEALED, STOPPED)
         assert verdict["exitCode"] == bool(verdict["findings"])
         return "\n".join(finding["details"] for finding in verdict["findings"])
 
 
-def replicated() -> History:
+def replication_history() -> History:
     return History().read(0).write(1).read(0).read(1).write(2).write(3).read(1).read(3)
 
 
-def promoted() -> History:
+def promotion_history() -> History:
     """Returns a history in which both the former primary and the promoted secret keep writing."""
-    return replicated().tell("promote").write(4).read(3).write(5, "replica").write(6).read(5).write(7, "replica")
+    return (
+        replication_history()
+        .record("promote")
+        .write(4)
+        .read(3)
+        .write(5, "replica")
+        .write(6)
+        .read(5)
+        .write(7, "replica")
+    )
 
 
 def test_replica_that_follows_its_primary_passes() -> None:
-    assert replicated().end([1, 2, 3], [1, 3], 3).broken() == ""
+    assert replication_history().end([1, 2, 3], [1, 3], 3).violations() == ""
 
 
 def test_promoted_secret_may_diverge_from_its_former_primary() -> None:
-    assert promoted().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7).broken() == ""
+    assert promotion_history().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7).violations() == ""
 
 
 def test_unacknowledged_write_may_or_may_not_be_visible() -> None:
-    story = replicated().write(4, outcome="unknown")
-    assert story.read(4).end([1, 2, 3, 4], [3, 4], 4).broken() == ""
-    assert replicated().write(4, outcome="unknown").end([1, 2, 3], [1, 3], 3).broken() == ""
+    story = replication_history().write(4, outcome="unknown")
+    assert story.read(4).end([1, 2, 3, 4], [3, 4], 4).violations() == ""
+    assert replication_history().write(4, outcome="unknown").end([1, 2, 3], [1, 3], 3).violations() == ""
 
 
 def test_unacknowledged_promotion_may_have_taken_effect() -> None:
-    story = replicated().tell("promote", outcome="unknown").write(4)
-    assert story.end([1, 2, 3, 4], [1, 3], 3).broken() == ""
+    story = replication_history().record("promote", outcome="unknown").write(4)
+    assert story.end([1, 2, 3, 4], [1, 3], 3).violations() == ""
 
 
 @pytest.mark.parametrize(
     ("story", "shown"),
     [
-        (replicated().read(9).end([1, 2, 3], [1, 3], 9), "showed version 9, which its primary did not have"),
+        (replication_history().read(9).end([1, 2, 3], [1, 3], 9), "showed version 9, which its primary did not have"),
         (
-            replicated().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4),
+            replication_history().read(4).write(4).end([1, 2, 3, 4], [1, 3, 4], 4),
             "showed version 4, which its primary did not have",
         ),
         (
-            replicated().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4),
+            replication_history().write(4, outcome="unknown").read(4).end([1, 2, 3], [1, 3], 4),
             "showed version 4, which its primary did not have",
         ),
-        (replicated().read(2).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 2"),
-        (replicated().read(0).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 0"),
-        (replicated().write(4).end([1, 2, 3, 4], [1, 3], 3), "never came to version 4"),
-        (promoted().read(5).end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7), "went back from its own version 7 to 5"),
-        (promoted().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 6), "went back from its own version 7 to 6"),
-        (promoted().end([1, 2, 3, 4, 6], [1, 3, 7], 7), "lost versions [5], whose writes its region had answered"),
+        (replication_history().read(2).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 2"),
+        (replication_history().read(0).end([1, 2, 3], [1, 3], 3), "went back from version 3 to 0"),
+        (replication_history().write(4).end([1, 2, 3, 4], [1, 3], 3), "never came to version 4"),
+        (promotion_history().read(5).end([1, 2, 3, 4, 6], [1, 3, 5, 7], 7), "went back from its own version 7 to 5"),
+        (promotion_history().end([1, 2, 3, 4, 6], [1, 3, 5, 7], 6), "went back from its own version 7 to 6"),
         (
-            replicated().tell("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4),
+            promotion_history().end([1, 2, 3, 4, 6], [1, 3, 7], 7),
+            "lost versions [5], whose writes its region had answered",
+        ),
+        (
+            replication_history().record("promote").read(3).write(4).read(4).end([1, 2, 3, 4], [1, 3, 4], 4),
             "followed its former primary after its promotion",
         ),
     ],
 )
 def test_each_violation_is_detected(story: History, shown: str) -> None:
-    assert shown in story.broken()
+    assert shown in story.violations()
 
 
 def test_replication_lag_is_reported() -> None:
@@ -135,7 +147,7 @@ def test_replication_lag_is_reported() -> None:
 
 def test_slow_convergence_after_the_last_fault_is_a_violation() -> None:
     story = History().write(1, at=49).read(0, at=55).read(1, at=90)
-    assert "came late" in story.broken()
+    assert "came late" in story.violations()
 
 
 @pytest.mark.parametrize(

@@ -31,11 +31,11 @@ class Saver:
 
     def __init__(self, store: Store, folder: Path) -> None:
         self.store = store
-        self.gate = S3Proxy(store)
+        self.proxy = S3Proxy(store)
         self.bucket = store.new_bucket()
         self.url = f"s3://{self.bucket}/{PREFIX}"
         self.value = new_value()
-        self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.gate.flags])
+        self.node = Node(folder, options=[*WATCHED, "--snapshot-url", f"{self.url}/", *self.proxy.flags])
 
     def begin(self) -> None:
         self.node.init()
@@ -45,18 +45,18 @@ class Saver:
             client.create_secret(Name=f"large/{number}", SecretBinary=os.urandom(65_536))
         self.save()
 
-    def fail(self, weather: Responder) -> str:
+    def fail(self, responder: Responder) -> str:
         """Schedules saves until one fails, and returns the failure. The schedule then backs off."""
-        self.gate.weather = weather
+        self.proxy.responder = responder
         schedule(self.node, "--every", "1s", "--keep", KEPT)
         return str(wait_for(lambda: schedule(self.node).get("save_failure"), 90, "a failure", every=0.1))
 
-    def calm(self) -> None:
-        self.gate.weather = Request.forward
+    def clear_faults(self) -> None:
+        self.proxy.responder = Request.forward
         self.store.write_credentials(self.store.secret)
         schedule(self.node, "--every", "1d")
 
-    def save(self, weather: Responder = Request.forward) -> str:
+    def save(self, responder: Responder = Request.forward) -> str:
         """Saves exactly one snapshot, by making the store refuse the next one. Returns the snapshot's name."""
         before = self.names()
         keys = set()
@@ -66,10 +66,10 @@ class Saver:
                 keys.add(request.target)
                 if len(keys) > 1:
                     return error(403, "OneIsEnough")
-            return weather(request)
+            return responder(request)
 
         assert "OneIsEnough" in self.fail(once)
-        self.calm()
+        self.clear_faults()
         [new] = set(self.names()) - set(before)
         return new
 
@@ -81,5 +81,5 @@ class Saver:
             if key.endswith("Z.snapshot")
         ]
 
-    def listed(self) -> list[str]:
-        return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.gate.flags)["snapshots"])]
+    def list_with_cli(self) -> list[str]:
+        return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.proxy.flags)["snapshots"])]

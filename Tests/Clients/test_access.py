@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from support.keys import let, make_key
+from support.keys import allow_statement, make_key
 from support.node import ACCOUNT, Node, new_name, new_token, new_value
 from support.operator import conclave
 from support.refusals import NOT_FOUND, refusal
@@ -212,9 +212,9 @@ def test_resource_policy_grants_cross_account_access(node, sm, value):
     shared = new_name()
     arns = [
         sm.create_secret(Name=default, SecretString=value)["ARN"],
-        sm.create_secret(Name=shared, SecretString=value, KmsKeyId=make_key(node, let(account["account"], "kms:*")))[
-            "ARN"
-        ],
+        sm.create_secret(
+            Name=shared, SecretString=value, KmsKeyId=make_key(node, allow_statement(account["account"], "kms:*"))
+        )["ARN"],
     ]
     for arn in arns:
         with refusal(

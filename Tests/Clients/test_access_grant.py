@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from support.functions import policy
-from support.identities import as_somebody
-from support.keys import let, make_key, outcome
+from support.identities import client_with_credentials
+from support.keys import allow_statement, make_key, outcome
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
 from support.operator import conclave, refusal
@@ -36,10 +36,10 @@ class Grantee:
         elif kind == "role":
             trust = policy({"Effect": "Allow", "Principal": {"AWS": self.arn}, "Action": "sts:AssumeRole"})
             self.arn = self.iam.create_role(RoleName=self.name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-            self.key = as_somebody(node, self.key, "sts").assume_role(RoleArn=self.arn, RoleSessionName="test")[
-                "Credentials"
-            ]
-        self.sm = as_somebody(node, self.key)
+            self.key = client_with_credentials(node, self.key, "sts").assume_role(
+                RoleArn=self.arn, RoleSessionName="test"
+            )["Credentials"]
+        self.sm = client_with_credentials(node, self.key)
 
     def run(self, *arguments: str, **variables: str) -> Any:
         return conclave(
@@ -137,12 +137,12 @@ def test_a_writer_cannot_widen_its_access(node: Node, folder: str) -> None:
     sm.delete_secret(**own, RecoveryWindowInDays=7, ForceDeleteWithoutRecovery=False)
     sm.restore_secret(**own)
     assert holder.reads(name)
-    kms = as_somebody(node, holder.key, "kms")
+    kms = client_with_credentials(node, holder.key, "kms")
     context = {"SecretARN": made["ARN"]}
     sealed = node.client(service="kms").encrypt(KeyId=key, Plaintext=b"x", EncryptionContext=context)["CiphertextBlob"]
     tags = [{"Key": "team", "Value": "other"}]
     for call, members in (
-        (sm.put_resource_policy, {**own, "ResourcePolicy": policy(let(holder.arn, "secretsmanager:*"))}),
+        (sm.put_resource_policy, {**own, "ResourcePolicy": policy(allow_statement(holder.arn, "secretsmanager:*"))}),
         (sm.delete_resource_policy, own),
         (sm.tag_resource, {**own, "Tags": tags}),
         (sm.untag_resource, {**own, "TagKeys": ["team"]}),
@@ -165,7 +165,7 @@ def test_grant_allows_kms_keys_only_for_its_own_secrets(node: Node, folder: str)
     holder = Grantee(node)
     _, other = create(node, f"{folder}/a", f"{folder}/b", KmsKeyId=make_key(node))
     node.client().put_resource_policy(
-        SecretId=other, ResourcePolicy=policy(let(holder.arn, "secretsmanager:GetSecretValue"))
+        SecretId=other, ResourcePolicy=policy(allow_statement(holder.arn, "secretsmanager:GetSecretValue"))
     )
     holder.change("grant", "--read", f"{folder}/a")
     assert holder.reads(f"{folder}/a") and not holder.reads(other)
@@ -219,8 +219,8 @@ def test_revoke_lists_policies_that_still_allow_reading(node: Node, folder: str)
     for name in ("ReadOnlyAccess", "PowerUserAccess"):
         holder.iam.attach_user_policy(UserName=holder.name, PolicyArn=f"arn:aws:iam::aws:policy/{name}")
     statements = (
-        let(ACCOUNT, "secretsmanager:*"),
-        let(holder.arn, "secretsmanager:Get*", Condition={"Bool": {"aws:SecureTransport": "true"}}),
+        allow_statement(ACCOUNT, "secretsmanager:*"),
+        allow_statement(holder.arn, "secretsmanager:Get*", Condition={"Bool": {"aws:SecureTransport": "true"}}),
     )
     node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy(*statements))
     done = holder.run("revoke", "--read", pattern)

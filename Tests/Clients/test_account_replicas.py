@@ -11,7 +11,7 @@ import pytest
 from support.audit import AUDITED
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import ACCOUNT, REGION, Node, new_name
 from support.operator import conclave
@@ -45,7 +45,7 @@ class Pair:
 
     def __init__(self, node: Node, root: dict) -> None:
         self.node = node
-        self.other = functools.partial(as_somebody, node, root)
+        self.other = functools.partial(client_with_credentials, node, root)
         self.ours, self.theirs = node.client(), self.other()
         self.our_key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
         self.key = self.other("kms").create_key(Policy=SHARED)["KeyMetadata"]["Arn"]
@@ -74,7 +74,7 @@ class Pair:
     def primary_link(self) -> Any:
         return self.theirs.describe_secret(SecretId=self.replica).get("CrossAccountPrimary")
 
-    def until(self, status: str) -> str:
+    def wait_for_status(self, status: str) -> str:
         wait_for(lambda: self.primary_link()["ReplicationStatus"] == status, 30, f"the replica to be {status}")
         return self.primary_link().get("StatusMessage", "")
 
@@ -114,7 +114,7 @@ def user_without(pair: Pair, iam: Any, action: str, *more: dict) -> Any:
         PolicyName="rest",
         PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [statement, *more]}),
     )
-    return as_somebody(pair.node, iam.create_access_key(UserName=name)["AccessKey"])
+    return client_with_credentials(pair.node, iam.create_access_key(UserName=name)["AccessKey"])
 
 
 def test_replica_lifecycle_from_association_to_promotion(pair):
@@ -128,7 +128,7 @@ def test_replica_lifecycle_from_association_to_promotion(pair):
         assert pair.associate()["ReplicationStatus"] == "InProgress"
     pair.put("second")
     pair.theirs.tag_resource(SecretId=pair.replica, Tags=[{"Key": "theirs", "Value": ""}])
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     assert (pair.value(), pair.value("AWSPREVIOUS")) == ("second", "first")
     here = pair.ours.describe_secret(SecretId=pair.primary)
     there = pair.theirs.describe_secret(SecretId=pair.replica)
@@ -170,7 +170,7 @@ def test_stopping_replication_allows_a_new_replica(pair):
         pair.associate()
     pair.replica = second
     pair.associate()
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
 
 
 def test_large_values_replicate_after_the_node_is_killed(pair):
@@ -180,7 +180,7 @@ def test_large_values_replicate_after_the_node_is_killed(pair):
     pair.associate()
     pair.node.kill()
     pair.node.start(same_port=True)
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     assert {label: pair.value(label) for label in values} == values
 
 
@@ -231,15 +231,15 @@ def test_each_required_permission_is_enforced(pair):
 @LONG
 def test_disabled_key_blocks_replication_until_it_is_enabled(pair):
     pair.associate()
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     pair.other("kms").disable_key(KeyId=pair.key)
     pair.put("second")
-    assert f"{pair.key} is disabled." in pair.until("Failed")
+    assert f"{pair.key} is disabled." in pair.wait_for_status("Failed")
     with refusal("InvalidRequestException", containing=["is disabled"]):
         pair.associate()
     assert "is disabled" in wait_for_finding(pair.node, "account-replica-failed", pair.primary)["text"]
     pair.other("kms").enable_key(KeyId=pair.key)
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     wait_for_no_finding(pair.node, "account-replica-failed", pair.primary)
     pair.node.client(service="kms").disable_key(KeyId=pair.our_key)
     assert pair.value() == "second"
@@ -272,13 +272,13 @@ def test_replication_role_is_authorized_for_every_copy(pair):
     with refusal("InvalidParameterException", containing=["can't assume"]):
         pair.associate(ReplicationRoleARN=role.replace("role/", "role/other-path/"))
     pair.associate(passing_to("secretsmanager"), ReplicationRoleARN=role)
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     assert pair.replica_rows()[0]["ReplicationRoleARN"] == role
     pair.other("kms").put_key_policy(KeyId=pair.key, Policy=OWNER_ONLY)
     pair.put("second")
-    assert "role" in pair.until("Failed") and pair.value() == "first"
+    assert "role" in pair.wait_for_status("Failed") and pair.value() == "first"
     pair.other("kms").put_key_policy(KeyId=pair.key, Policy=SHARED)
-    pair.until("InSync")
+    pair.wait_for_status("InSync")
     assert pair.value() == "second"
 
 
@@ -308,7 +308,7 @@ def test_replication_survives_key_rotation_and_leader_failure(tmp_path):
 
     def has_rotated() -> bool:
         pair.put(value := new_name())
-        pair.until("InSync")
+        pair.wait_for_status("InSync")
         assert {client.get_secret_value(SecretId=pair.replica)["SecretString"] for client in readers} == {value}
         keys = status()["keys"]
         return (keys["phase"], keys["term"]) == ("idle", 2)
@@ -318,7 +318,7 @@ def test_replication_survives_key_rotation_and_leader_failure(tmp_path):
         leader, (follower, _) = cluster.start().leader_and_others()
         root = other_root(follower)
         pair = Pair(follower, root)
-        readers = [as_somebody(node, root) for node in cluster.nodes]
+        readers = [client_with_credentials(node, root) for node in cluster.nodes]
         pair.associate()
         assert conclave("operator", "rotate-keys", "--no-wait", "--data-dir", follower.data).returncode == 0
         wait_for(has_rotated, 60, "the rotation to end", every=0.5)
@@ -326,11 +326,11 @@ def test_replication_survives_key_rotation_and_leader_failure(tmp_path):
         # Disable the key, so that a change stays pending for the next leader.
         pair.other("kms").disable_key(KeyId=pair.key)
         pair.put("last")
-        pair.until("Failed")
+        pair.wait_for_status("Failed")
         leader.kill()
         wait_for(lambda: cluster.leader() is not leader, 30, "another leader")
         pair.other("kms").enable_key(KeyId=pair.key)
-        pair.until("InSync")
+        pair.wait_for_status("InSync")
         leader.start(same_port=True)
         cluster.wait_until_healthy()
         assert {client.get_secret_value(SecretId=pair.replica)["SecretString"] for client in readers} == {"last"}

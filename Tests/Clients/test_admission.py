@@ -19,10 +19,10 @@ import pytest
 
 from support.audit import AUDITED, metrics, records
 from support.costs import MIB, signer, start_capped
-from support.findings import shown, wait_for_no_finding
-from support.functions import make_role, zipped
-from support.identities import as_somebody, document
-from support.keys import Identity, neighbour, user
+from support.findings import findings_with_code, wait_for_no_finding
+from support.functions import make_role, zip_archive
+from support.identities import client_with_credentials, document
+from support.keys import Identity, new_account_root, user
 from support.marks import LONG
 from support.node import Node, new_name
 from support.waiting import wait_for
@@ -56,10 +56,10 @@ def upload_request(node: Node, caller: Identity, byte_count: int) -> bytes:
         Role=make_role(node),
         Runtime="provided.al2023",
         Handler="run",
-        Code={"ZipFile": zipped({"bootstrap": b""})},
+        Code={"ZipFile": zip_archive({"bootstrap": b""})},
     )
     body = json.dumps(
-        {"ZipFile": base64.b64encode(zipped({"bootstrap": random.randbytes(byte_count)})).decode()}
+        {"ZipFile": base64.b64encode(zip_archive({"bootstrap": random.randbytes(byte_count)})).decode()}
     ).encode()
     path = f"/2015-03-31/functions/{name}/code"
     return (
@@ -105,7 +105,7 @@ class Bystander:
         with node.connect(timeout=120) as connection:
             outcomes = {name: outcome_of(connection.exchange(call)) for name, call in calls.items()}
         assert outcomes == dict.fromkeys(calls, "ok")
-        iam = as_somebody(node, caller.credentials, "iam")
+        iam = client_with_credentials(node, caller.credentials, "iam")
         for status in ("Inactive", "Active"):
             iam.update_access_key(Status=status, **self.key)
 
@@ -245,7 +245,7 @@ LOADS = {
 def test_flood_by_one_caller_does_not_block_others(make_node, name):
     node = start_capped(make_node(options=AUDITED, log_level="info"))
     load = LOADS[name]
-    bystanders = [Bystander(node), Bystander(node, of=neighbour(node))]
+    bystanders = [Bystander(node), Bystander(node, of=new_account_root(node))]
     call = load.make(node, user(node, *load.rights), bystanders[0].secret)
     with flood(node, call, load.connection_count) as outcomes:
 
@@ -272,7 +272,7 @@ def role_sessions(node: Node, count: int) -> tuple[str, list[Identity]]:
     arn = node.client(service="iam").create_role(RoleName=new_name("role"), AssumeRolePolicyDocument=trust)["Role"][
         "Arn"
     ]
-    sts = as_somebody(node, user(node, "sts:AssumeRole").credentials, "sts")
+    sts = client_with_credentials(node, user(node, "sts:AssumeRole").credentials, "sts")
     sessions = [sts.assume_role(RoleArn=arn, RoleSessionName=f"pod{number}") for number in range(count)]
     return arn, [Identity(node, session["AssumedRoleUser"]["Arn"], session["Credentials"]) for session in sessions]
 
@@ -287,7 +287,7 @@ def test_role_sessions_share_one_watcher_quota_and_throttling_is_audited(make_no
     node = make_node(options=[*AUDITED, "--watchers-max", "4"]).start()
     (_, pods) = role_sessions(node, 5)
     colleague = user(node)
-    outsider = neighbour(node)
+    outsider = new_account_root(node)
     with ExitStack() as stack:
         fleet = []
         for pod in pods[:4]:
@@ -319,7 +319,7 @@ def test_sustained_throttling_raises_a_finding_and_every_call_is_counted(make_no
 
     def throttle_and_read_findings() -> list[dict]:
         outcomes.extend(node.send(call).code for _ in range(50))
-        return shown(node, "caller-throttled")
+        return findings_with_code(node, "caller-throttled")
 
     def count_in_trail() -> int:
         counted = sum(

@@ -60,11 +60,11 @@ class FakeCluster:
         self.reads: list[str] = []
         self.lifetime = 3600
         self.sessions = 0
-        self.asked: list[dict] = []
+        self.requests: list[dict] = []
         self.refusal: int | None = None
         self.refusal_code = "AccessDenied"
-        self.answers = threading.Event()
-        self.answers.set()
+        self.responsive = threading.Event()
+        self.responsive.set()
         fake = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -73,7 +73,7 @@ class FakeCluster:
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["content-length"])).decode()
                 status, answer = fake.answer(self.headers, body)
-                fake.answers.wait()
+                fake.responsive.wait()
                 self.send_response(status)
                 self.send_header("content-length", str(len(answer)))
                 self.end_headers()
@@ -95,7 +95,7 @@ class FakeCluster:
         threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
 
     def end(self) -> None:
-        self.answers.set()
+        self.responsive.set()
         self._server.shutdown()
         self._server.server_close()
 
@@ -120,7 +120,7 @@ class FakeCluster:
         if "x-amz-target" in headers:
             return self._value(headers, json.loads(body))
         form = {name: values[0] for name, values in parse_qs(body, strict_parsing=True).items()}
-        self.asked.append({**form, "authorization": headers["authorization"]})
+        self.requests.append({**form, "authorization": headers["authorization"]})
         self.sessions += 1
         expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.lifetime))
         action = form["Action"]
@@ -208,7 +208,7 @@ class Agent:
         assert done.returncode == 0, f"{done.stderr}\n{self.log.read_text()}"
         return done.stdout.strip()
 
-    def ask(self, method: str = "GET", path: str = "/credentials", **headers: str) -> tuple[int, dict]:
+    def request(self, method: str = "GET", path: str = "/credentials", **headers: str) -> tuple[int, dict]:
         """Sends a raw HTTP request to the agent, with the token unless `headers` override it."""
         host, port = self.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split("/")[2].split(":")
         connection = HTTPConnection(host, int(port), timeout=5)
@@ -217,7 +217,7 @@ class Agent:
         return answer.status, json.loads(answer.read())
 
     def credentials(self) -> dict | None:
-        status, answer = self.ask()
+        status, answer = self.request()
         return answer if status == 200 else None
 
     def session(self) -> str:
@@ -290,7 +290,7 @@ def test_clients_get_role_credentials_from_a_web_identity_token(start, pod, clus
         )
         == "v4lue"
     )
-    (request,) = cluster.asked
+    (request,) = cluster.requests
     assert request == {
         "Action": "AssumeRoleWithWebIdentity",
         "Version": "2011-06-15",
@@ -309,7 +309,9 @@ def test_agent_assumes_a_role_with_a_users_access_key(start, cluster, tmp_path):
     file.chmod(0o600)
     agent = start(cluster.environment, "--role-arn", ROLE, "--shared-credentials-file", str(file), "--profile", "app")
     assert agent.session() == "ASIA1"
-    assert cluster.asked[0]["Action"] == "AssumeRole" and "Credential=AKIAUSER/" in cluster.asked[0]["authorization"]
+    assert (
+        cluster.requests[0]["Action"] == "AssumeRole" and "Credential=AKIAUSER/" in cluster.requests[0]["authorization"]
+    )
 
 
 def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
@@ -343,7 +345,9 @@ def test_agent_works_as_a_credential_process(cluster, pod, tmp_path):
             timeout=60,
         )
         assert done.stdout.strip() == "custom-process v4lue", done.stderr
-        assert cluster.asked[-1]["WebIdentityToken"] == token and cluster.asked[-1]["RoleSessionName"] == "by-hand"
+        assert (
+            cluster.requests[-1]["WebIdentityToken"] == token and cluster.requests[-1]["RoleSessionName"] == "by-hand"
+        )
 
 
 def test_credential_errors_are_reported(cluster, pod):
@@ -378,15 +382,15 @@ def test_credentials_require_the_token_and_a_local_host_header(start, pod):
         "[0-9a-f]{64}", agent.token_file.read_text()
     )
     port = agent.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split(":")[2].split("/")[0]
-    assert agent.ask(Host=f"localhost:{port}")[0] == 200
-    assert agent.ask(Host=f"rebound.example.org:{port}") == (
+    assert agent.request(Host=f"localhost:{port}")[0] == 200
+    assert agent.request(Host=f"rebound.example.org:{port}") == (
         403,
         {"code": "host", "message": "the Host header does not name this machine"},
     )
     for wrong in ("", "0" * 64, agent.token_file.read_text()[:-1], f"Bearer {agent.token_file.read_text()}"):
-        assert agent.ask(Authorization=wrong)[0] == 401
-        assert agent.ask(path="/", Authorization=wrong)[0] == 401
-    assert agent.ask(path="/")[0] == 404 and agent.ask("POST")[0] == 405
+        assert agent.request(Authorization=wrong)[0] == 401
+        assert agent.request(path="/", Authorization=wrong)[0] == 401
+    assert agent.request(path="/")[0] == 404 and agent.request("POST")[0] == 405
     assert "refused to give out credentials" in agent.log.read_text()
 
 
@@ -423,10 +427,10 @@ def test_old_credentials_are_served_until_they_expire(start, pod, cluster):
     agent.signal(signal.SIGHUP)  # renews at once
     wait_for(lambda: "cannot get new credentials" in agent.log.read_text(), 5, "a renewal that fails")
     assert agent.session() == "ASIA1"
-    wait_for(lambda: agent.ask()[0] == 503, 15, "the end of the old credentials")
+    wait_for(lambda: agent.request()[0] == 503, 15, "the end of the old credentials")
     cluster.refusal = None
     wait_for(lambda: agent.session() == "ASIA2", 20, "new credentials after the next try")
-    assert cluster.asked[-1]["WebIdentityToken"] == "new.er.one"
+    assert cluster.requests[-1]["WebIdentityToken"] == "new.er.one"
 
 
 @pytest.mark.parametrize("code", ["InvalidClientTokenId", "AccessDenied", "ExpiredToken"])
@@ -435,16 +439,16 @@ def test_agent_serves_no_credentials_once_the_cluster_refuses_it(start, pod, clu
     cluster.refusal = 403
     cluster.refusal_code = code
     agent.signal(signal.SIGHUP)
-    wait_for(lambda: agent.ask()[0] == 403, 10, "the end of the old credentials")
+    wait_for(lambda: agent.request()[0] == 403, 10, "the end of the old credentials")
     cause = f"the agent has no credentials to give out: the cluster refuses: {code}: it's not for you"
-    assert agent.ask() == (403, {"code": "refused", "message": cause})
+    assert agent.request() == (403, {"code": "refused", "message": cause})
     cluster.refusal = None
     wait_for(lambda: agent.session() == "ASIA2", 20, "new credentials after the next try")
 
 
 def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
     agent = start(pod)
-    cluster.answers.clear()
+    cluster.responsive.clear()
     agent.signal(signal.SIGHUP)
     wait_for(lambda: cluster.sessions == 2, 5, "the question")
     began = time.monotonic()
@@ -640,5 +644,5 @@ def test_agent_assumes_a_role_on_a_real_node(start, node: Node, secret, value):
     # Deactivating the key ends its sessions, and the agent reports why it cannot get new ones.
     iam.update_access_key(UserName=name, AccessKeyId=key["AccessKeyId"], Status="Inactive")
     agent.signal(signal.SIGHUP)
-    wait_for(lambda: "InvalidClientTokenId" in agent.ask()[1].get("message", ""), 10, "the cause")
+    wait_for(lambda: "InvalidClientTokenId" in agent.request()[1].get("message", ""), 10, "the cause")
     wait_for(lambda: '"old_ones_are_good":"false"' in agent.log.read_text(), 10, "the log to say so")

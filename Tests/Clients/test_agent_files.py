@@ -443,7 +443,10 @@ def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
     )
     wait_for_content(trace, "pl41n-y")
     assert (
-        mode(y) == 0o440 and cluster.asked[-1]["RoleArn"] == f"{ROLE}2" and cluster.reads == ["x", "y"] and x.exists()
+        mode(y) == 0o440
+        and cluster.requests[-1]["RoleArn"] == f"{ROLE}2"
+        and cluster.reads == ["x", "y"]
+        and x.exists()
     )
     wait_for_log(agent, "takes effect at the next start")
 
@@ -462,7 +465,7 @@ def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
     # Sessions of a role that is no longer configured are not served.
     cluster.refusal = 503
     change(f"role-arn: {ROLE}3\n")
-    wait_for(lambda: agent.ask()[0] == 503, 20, "the end of the old role's credentials")
+    wait_for(lambda: agent.request()[0] == 503, 20, "the end of the old role's credentials")
 
 
 def test_sighup_keeps_a_configuration_read_from_a_pipe(start, pod, cluster, tmp_path):
@@ -540,7 +543,7 @@ def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
 def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
     """One node never finishes the TLS handshake, and another never responds."""
     hanging = FakeCluster(cluster.authority.folder, like=cluster)
-    hanging.answers.clear()
+    hanging.responsive.clear()
     with socket.create_server(("127.0.0.1", 0)) as silent:
         urls = [
             f"https://127.0.0.1:{silent.getsockname()[1]}",

@@ -9,7 +9,7 @@ import sys
 import pytest
 
 import test_agent
-from support.debian import unpacked
+from support.debian import unpack_packages
 from support.node import Node, executable
 from support.programs import conda
 
@@ -25,7 +25,7 @@ def test_debians_ruby_sdk_works_with_a_users_key(start, node: Node):
 
     The test passes it the agent's response, and builds credentials from that as the SDK's container provider would.
     """
-    sdk = unpacked(
+    sdk = unpack_packages(
         "ruby-aws-sdk-core", "ruby-aws-eventstream", "ruby-aws-partitions", "ruby-aws-sigv4", "ruby-jmespath"
     )
     libraries = [*sdk.glob("usr/share/rubygems-integration/all/gems/*/lib"), sdk / "usr/lib/ruby/vendor_ruby"]

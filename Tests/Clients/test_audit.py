@@ -14,9 +14,9 @@ from botocore.exceptions import ClientError
 from botocore.serialize import create_serializer
 
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, awaited, metrics, records
-from support.functions import Turn, register, user_clients
-from support.identities import as_somebody, document
+from support.audit import AUDITED, metrics, records, wait_for_records
+from support.functions import Invocation, register, user_clients
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
 from support.operator import conclave, refusal
@@ -121,7 +121,7 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
         RoleName="all", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
     )["Role"]["Arn"]
     iam.put_role_policy(RoleName="all", PolicyName="all", PolicyDocument=everything)
-    sts = as_somebody(node, keys[0], "sts")
+    sts = client_with_credentials(node, keys[0], "sts")
     keys += [
         sts.assume_role(RoleArn=role, RoleSessionName="job")["Credentials"],
         sts.get_federation_token(Name="guest")["Credentials"],
@@ -267,7 +267,7 @@ def test_unauthenticated_requests_are_recorded_as_counts(node):
             )
 
     def counts():
-        details = [record["additionalEventData"] for record in awaited(node, "UnidentifiedRequests")]
+        details = [record["additionalEventData"] for record in wait_for_records(node, "UnidentifiedRequests")]
         return [int(detail["InvalidSignatureException"]) for detail in details if "InvalidSignatureException" in detail]
 
     wait_for(lambda: sum(counts()) == 20, 60, "the sum")
@@ -300,13 +300,13 @@ def test_rotation_is_audited_without_function_data(node, sm, secret, name):
     marker = new_name("")
     function = register(node, variables={"Name": marker})
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    Turn(node, function).end(error=marker)
+    Invocation(node, function).end(error=marker)
     for _ in range(4):
-        Turn(node, function).work(marker).end()
+        Invocation(node, function).perform_step(marker).end()
     node.client(service="lambda").invoke(
         FunctionName=function, InvocationType="Event", Payload=json.dumps({"Name": marker})
     )
-    awaited(node, "RotationSucceeded", "--secret", name)
+    wait_for_records(node, "RotationSucceeded", "--secret", name)
     system_events = [
         record["eventName"] for record in records(node, "--secret", name) if record["eventType"] == "AwsServiceEvent"
     ]
@@ -324,9 +324,9 @@ class AuditedRegions(Regions):
 def test_both_regions_record_a_replication(tmp_path, name, value):
     regions = AuditedRegions(tmp_path)
     try:
-        regions.replicated(name, value)
-        awaited(regions.home, "ReplicationSent", "--secret", name)
-        awaited(regions.away, "ReplicationReceived", "--secret", name)
+        regions.create_replicated(name, value)
+        wait_for_records(regions.home, "ReplicationSent", "--secret", name)
+        wait_for_records(regions.away, "ReplicationReceived", "--secret", name)
     finally:
         regions.end()
 
@@ -334,7 +334,9 @@ def test_both_regions_record_a_replication(tmp_path, name, value):
 def test_lookup_events_shows_each_account_only_its_own_events(node, sm, secret, name):
     [account] = admin_json(node, "account", "create")
     other = functools.partial(
-        as_somebody, node, {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]}
+        client_with_credentials,
+        node,
+        {"AccessKeyId": account["access_key_id"], "SecretAccessKey": account["secret_access_key"]},
     )
     sm.describe_secret(SecretId=name)
     with pytest.raises(ClientError):

@@ -12,10 +12,10 @@ from pathlib import Path
 
 import pytest
 
-from support.audit import AUDITED, metrics, receiving
+from support.audit import AUDITED, metrics, running_sink
 from support.certificates import Authority
-from support.company import certify, free_port, is_listening, key_of
-from support.debian import unpacked
+from support.company import create_certificate, free_port, is_listening, key_path
+from support.debian import unpack_packages
 from support.marks import LONG
 from support.operator import conclave, refusal
 from support.waiting import wait_for
@@ -26,13 +26,13 @@ pytestmark = pytest.mark.about("audit")
 @contextmanager
 def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
     """Runs an rsyslog that accepts only node.test and writes each message's host name and text to `received`."""
-    programs = unpacked("rsyslog", "rsyslog-gnutls", "rsyslog-openssl", "libestr0", "libfastjson4")
+    programs = unpack_packages("rsyslog", "rsyslog-gnutls", "rsyslog-openssl", "libestr0", "libfastjson4")
     libraries = next(programs.glob("usr/lib/*/rsyslog/imtcp.so")).parents[1]
-    certificate = certify(folder, "rsyslog", root, hosts=["127.0.0.1"])
+    certificate = create_certificate(folder, "rsyslog", root, hosts=["127.0.0.1"])
     port = free_port()
     (folder / "rsyslog.conf").write_text(f"""
         global(workDirectory="{folder}" maxMessageSize="128k" defaultNetstreamDriverCAFile="{root}"
-               defaultNetstreamDriverCertFile="{certificate}" defaultNetstreamDriverKeyFile="{key_of(certificate)}")
+               defaultNetstreamDriverCertFile="{certificate}" defaultNetstreamDriverKeyFile="{key_path(certificate)}")
         module(load="imtcp" streamDriver.name="{driver}" streamDriver.mode="1" streamDriver.authMode="x509/name" permittedPeer=["node.test"])
         template(name="line" type="string" string="%hostname% %msg%\\n")
         ruleset(name="audit") {{ action(type="omfile" file="{folder}/received" template="line") }}
@@ -60,23 +60,25 @@ def rsyslog(folder: Path, root: Path, driver: str) -> Iterator[int]:
 @LONG
 @pytest.mark.parametrize("driver", ["gtls", pytest.param("ossl", marks=pytest.mark.real)])
 def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_node, tmp_path: Path, driver: str) -> None:
-    root = certify(tmp_path, "root")
+    root = create_certificate(tmp_path, "root")
     received = tmp_path / "received"
-    wrong = certify(tmp_path, "other", certify(tmp_path, "other-root"), hosts=["other.test"], usage="clientAuth")
-    right = certify(tmp_path, "node", root, hosts=["node.test"], usage="clientAuth")
+    wrong = create_certificate(
+        tmp_path, "other", create_certificate(tmp_path, "other-root"), hosts=["other.test"], usage="clientAuth"
+    )
+    right = create_certificate(tmp_path, "node", root, hosts=["node.test"], usage="clientAuth")
     with rsyslog(tmp_path, root, driver) as port:
         node = make_node(
             region="eu-west-1", options=[*AUDITED, "--audit-syslog", f"127.0.0.1:{port}", "--audit-ca-file", str(root)]
         ).start()
         wait_for(lambda: "set audit-certificate-file and audit-key-file" in node.log_tail(100), 30, "the advice")
         node.stop()
-        node.start(options=["--audit-certificate-file", str(wrong), "--audit-key-file", str(key_of(wrong))])
+        node.start(options=["--audit-certificate-file", str(wrong), "--audit-key-file", str(key_path(wrong))])
         wait_for(lambda: "check that it accepts audit-certificate-file" in node.log_tail(100), 30, "the advice")
         assert not received.exists() and not (node.data / "audit" / "forwarded-syslog").exists()
 
         # Replace the certificate while the node is running.
         shutil.copy(right, wrong)
-        shutil.copy(key_of(right), key_of(wrong))
+        shutil.copy(key_path(right), key_path(wrong))
         wait_for(
             lambda: metrics(node)['conclave_audit_unforwarded_records{to="syslog"}'] == 0, 60, "the records", every=0.2
         )
@@ -88,12 +90,12 @@ def test_rsyslog_accepts_records_only_with_a_trusted_client_certificate(make_nod
 
 def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
-    client = certify(tmp_path, "node", hosts=["node.test"], usage="clientAuth")
+    client = create_certificate(tmp_path, "node", hosts=["node.test"], usage="clientAuth")
     (tmp_path / "header").write_text("Bearer word")
-    with receiving(authority) as receiver:
+    with running_sink(authority) as receiver:
         receiver.context.load_verify_locations(client)
         receiver.context.verify_mode = ssl.CERT_REQUIRED
-        receiver.willing.set()
+        receiver.accepting.set()
         node = make_node(
             options=[
                 *AUDITED,
@@ -119,7 +121,7 @@ def test_node_presents_its_client_certificate_to_the_sink(make_node, tmp_path: P
         ]
         assert "needs both" in refusal(conclave(*serve))
         assert "belongs to another certificate" in refusal(
-            conclave(*serve, "--audit-key-file", key_of(certify(tmp_path, "other")))
+            conclave(*serve, "--audit-key-file", key_path(create_certificate(tmp_path, "other")))
         )
-        node.start(options=["--audit-key-file", str(key_of(client))])
+        node.start(options=["--audit-key-file", str(key_path(client))])
         wait_for(lambda: receiver.posted, 30, "the records")

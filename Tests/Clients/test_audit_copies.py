@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, awaited, metrics, records, verdicts, wait_until_anchored
+from support.audit import AUDITED, metrics, records, verification_results, wait_for_records, wait_until_anchored
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding, warnings
 from support.marks import LONG
@@ -113,7 +113,7 @@ def test_repair_restores_a_damaged_original_and_a_damaged_copy(cluster):
         and f"audit/{original.name}" in done.stdout
         and f"audit-copies/node-1/{copy.name}" in done.stdout
     )
-    assert [it["state"] for it in verdicts(holder)[0]["copies"]] == ["damaged", "intact"]
+    assert [it["state"] for it in verification_results(holder)[0]["copies"]] == ["damaged", "intact"]
 
     for node, file, content in zip((holder, source), (copy, original), reversed(damaged)):
         status, [outcome] = repair(node)
@@ -151,7 +151,7 @@ def test_damage_without_an_intact_copy_remains_until_accepted(cluster):
     assert (status, outcome["state"]) == (1, "damaged") and "no node that answers has a good copy" in outcome["reason"]
     assert not list((source.data / "audit").glob("*.damaged"))
     assert repair(source, "--accept-loss")[0] == 0
-    assert verdicts(source)[1]["accepted"] == [outcome["first_record"]] and records(
+    assert verification_results(source)[1]["accepted"] == [outcome["first_record"]] and records(
         source, "--action", "AuditLossAccepted"
     )
     for command in ("search", "export"):
@@ -187,8 +187,8 @@ def test_copies_keep_records_that_their_node_has_lost(cluster, loss):
         ]
     events = [record["eventID"] for record in records(other)]
     assert len(events) == len(set(events))
-    wait_for(lambda: verdicts(other)[2]["state"] == "damaged", 30, "the loss to be anchored", every=0.3)
-    assert {it["state"] for it in verdicts(other)[2]["copies"] if it["lost_by_node"]} == {"intact"}
+    wait_for(lambda: verification_results(other)[2]["state"] == "damaged", 30, "the loss to be anchored", every=0.3)
+    assert {it["state"] for it in verification_results(other)[2]["copies"] if it["lost_by_node"]} == {"intact"}
     status, outcomes = repair(source)
     assert status == 0 and {it["state"] for it in outcomes} == {"accepted"} and is_intact(other)
 
@@ -251,7 +251,10 @@ def test_records_survive_the_loss_of_their_node_and_removal_of_all_copy_holders(
         .paginate(LookupAttributes=asked, PaginationConfig={"PageSize": 1})
     )
     assert [event["EventName"] for event in events.search("Events[]")].count("GetSecretValue") == 1
-    assert is_intact(node) and [verdict["state"] for verdict in verdicts(node)] == ["removed"] * 3 + ["intact"] * 3
+    assert (
+        is_intact(node)
+        and [verdict["state"] for verdict in verification_results(node)] == ["removed"] * 3 + ["intact"] * 3
+    )
 
 
 @LONG
@@ -262,7 +265,7 @@ def test_copies_have_their_own_size_limit_and_copy_failures_fail_no_call(pair):
     [folder] = copy_folders(pair, source)
     wait_for(lambda: metrics(holder)["conclave_audit_copy_bytes"], 60, "the compression", every=0.2)
     restart(pair, holder, "--audit-copy-keep-bytes", "1")
-    [deletion] = awaited(holder, "AuditCopiesDeleted")[:1]
+    [deletion] = wait_for_records(holder, "AuditCopiesDeleted")[:1]
     assert deletion["additionalEventData"]["reason"] == "size"
     wait_for(lambda: not list(folder.glob("*.packed")), 30, "the deletion")
     assert request_ids(search(holder, name)) == [request] and is_intact(holder)

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from support.admin import run_admin
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import with_options
 from support.operator import conclave
@@ -63,7 +63,7 @@ def trail(tmp_path_factory):
             PolicyName="read",
             PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
         )
-        client = as_somebody(source, iam.create_access_key(UserName=TRUE_NAME)["AccessKey"])
+        client = client_with_credentials(source, iam.create_access_key(UserName=TRUE_NAME)["AccessKey"])
         for name in ("edited-read", "sound-read"):
             source.client().create_secret(Name=name, SecretString="x")
         edited = client.get_secret_value(SecretId="edited-read")["ResponseMetadata"]["RequestId"]

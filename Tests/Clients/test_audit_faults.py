@@ -12,14 +12,22 @@ import pytest
 
 from harness.program import read_status
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, awaited, metrics, receiving, records, verdicts, wait_until_anchored
+from support.audit import (
+    AUDITED,
+    metrics,
+    records,
+    running_sink,
+    verification_results,
+    wait_for_records,
+    wait_until_anchored,
+)
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
 from support.marks import LONG
 from support.node import Node, new_name, new_token
 from support.operator import conclave
-from support.release import has_one_state
+from support.release import state_hashes_match
 from support.waiting import wait_for
 from support.wire import Closed
 
@@ -27,7 +35,7 @@ pytestmark = pytest.mark.about("audit")
 
 
 @pytest.fixture
-def audited(tmp_path):
+def audited_node(tmp_path):
     """An initialized node that has not been started."""
     node = Node(tmp_path / "node", options=AUDITED, log_level="info")
     node.init()
@@ -51,7 +59,7 @@ def split_frames(content):
 
 
 def first_bad_record(node):
-    return [finding["record"] for finding in verdicts(node)[0]["findings"]][:1]
+    return [finding["record"] for finding in verification_results(node)[0]["findings"]][:1]
 
 
 def overwrite(file, content):
@@ -59,9 +67,9 @@ def overwrite(file, content):
         opened.write(content)
 
 
-def test_verify_reports_the_first_modified_record(audited):
-    list_secrets_status(audited.start(), 20)
-    [file] = (audited.data / "audit").glob("*.records")
+def test_verify_reports_the_first_modified_record(audited_node):
+    list_secrets_status(audited_node.start(), 20)
+    [file] = (audited_node.data / "audit").glob("*.records")
     good = split_frames(file.read_bytes())
     edited = good[15].replace(b"conclave", b"Conclave").replace(b"root", b"toor")
     changes = {
@@ -72,59 +80,59 @@ def test_verify_reports_the_first_modified_record(audited):
     }
     for number, parts in changes.items():
         overwrite(file, b"".join(parts).ljust(sum(map(len, good)), b"\0"))
-        assert first_bad_record(audited) == [number]
-    [finding] = verdicts(audited)[0]["findings"]
+        assert first_bad_record(audited_node) == [number]
+    [finding] = verification_results(audited_node)[0]["findings"]
     assert finding["file"] == file.name and finding["unchecked_through"] >= len(good)
-    assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited.data).stdout
+    assert f"audit/{file.name}" in conclave("audit", "verify", "--data-dir", audited_node.data).stdout
     overwrite(file, b"".join(changes[15]))
-    done = run_admin(audited, "audit", "export", "--action", "ListSecrets")
+    done = run_admin(audited_node, "audit", "export", "--action", "ListSecrets")
     assert (done.returncode, len(done.stdout.splitlines())) == (2, 19)
     overwrite(file, b"".join(good))
-    assert first_bad_record(audited) == []
+    assert first_bad_record(audited_node) == []
 
-    audited.stop()
-    wait_until_anchored(audited.start())
+    audited_node.stop()
+    wait_until_anchored(audited_node.start())
     wait_for(lambda: not file.exists(), 60, "the compression")
     packed = file.with_suffix(".packed")
-    assert first_bad_record(audited) == []
+    assert first_bad_record(audited_node) == []
     content = packed.read_bytes()
     assert content.startswith(b"conclave-packed2")
     overwrite(packed, content[:80] + bytes(8))
-    assert first_bad_record(audited) == [1] and len(records(audited, "--action", "ListSecrets")) == 20
+    assert first_bad_record(audited_node) == [1] and len(records(audited_node, "--action", "ListSecrets")) == 20
     overwrite(packed, bytes(16))
-    [finding] = verdicts(audited)[0]["findings"]
+    [finding] = verification_results(audited_node)[0]["findings"]
     assert (finding["record"], finding["problem"], finding["file"]) == (1, "its file cannot be read", packed.name)
     packed.unlink()
-    assert first_bad_record(audited) == [1] and run_admin(audited, "audit", "verify").returncode == 1
+    assert first_bad_record(audited_node) == [1] and run_admin(audited_node, "audit", "verify").returncode == 1
 
 
 @LONG
-def test_verify_reports_a_missing_file_between_two_others(audited):
+def test_verify_reports_a_missing_file_between_two_others(audited_node):
     for _ in range(2):
-        list_secrets_status(audited.start(), 3)
-        audited.stop()
-    wait_until_anchored(audited.start())
-    folder = audited.data / "audit"
+        list_secrets_status(audited_node.start(), 3)
+        audited_node.stop()
+    wait_until_anchored(audited_node.start())
+    folder = audited_node.data / "audit"
     wait_for(lambda: len(list(folder.glob("*.records"))) == 1, 60, "the compression")
     [_, middle] = sorted(folder.glob("*.packed"))
     [newest] = folder.glob("*.records")
     middle.unlink()
-    [finding] = verdicts(audited)[0]["findings"]
+    [finding] = verification_results(audited_node)[0]["findings"]
     assert (finding["record"], finding["unchecked_through"]) == (int(middle.stem), int(newest.stem) - 1)
     assert (finding["problem"], finding["file"]) == ("its file is missing", middle.name)
 
 
 @LONG
-def test_rollback_stays_detected_after_new_records_are_written(audited):
-    list_secrets_status(audited.start(), 10)
-    [file] = (audited.data / "audit").glob("*.records")
-    wait_until_anchored(audited)
-    audited.kill()
+def test_rollback_stays_detected_after_new_records_are_written(audited_node):
+    list_secrets_status(audited_node.start(), 10)
+    [file] = (audited_node.data / "audit").glob("*.records")
+    wait_until_anchored(audited_node)
+    audited_node.kill()
     file.write_bytes(b"".join(split_frames(file.read_bytes())[:6]))
-    list_secrets_status(audited.start(), 30)
-    awaited(audited, "AuditRecordsLost")
-    audited.stop()
-    assert first_bad_record(audited.start()) == [6]
+    list_secrets_status(audited_node.start(), 30)
+    wait_for_records(audited_node, "AuditRecordsLost")
+    audited_node.stop()
+    assert first_bad_record(audited_node.start()) == [6]
 
 
 def write_until_killed(node):
@@ -160,12 +168,12 @@ def audited_secret_names(node):
     ]
 
 
-def test_every_response_and_write_has_one_record_after_a_kill(audited):
-    answered = write_until_killed(audited.start())
-    assert set(answered) <= {record["requestID"] for record in records(audited.start())}
-    existing = sorted(audited.client().get_paginator("list_secrets").paginate().search("SecretList[].Name"))
-    wait_for(lambda: sorted(audited_secret_names(audited)) == existing, 60, "a record for each secret", every=0.3)
-    assert first_bad_record(audited) == []
+def test_every_response_and_write_has_one_record_after_a_kill(audited_node):
+    answered = write_until_killed(audited_node.start())
+    assert set(answered) <= {record["requestID"] for record in records(audited_node.start())}
+    existing = sorted(audited_node.client().get_paginator("list_secrets").paginate().search("SecretList[].Name"))
+    wait_for(lambda: sorted(audited_secret_names(audited_node)) == existing, 60, "a record for each secret", every=0.3)
+    assert first_bad_record(audited_node) == []
 
 
 @LONG
@@ -183,8 +191,8 @@ def test_killed_follower_clears_pending_records_without_duplicates(tmp_path):
         client = leader.client()
         for _ in range(64):
             client.create_secret(Name=new_name())
-        wait_for(lambda: has_one_state(read_status(leader.data)), 60, "one state", every=0.2)
-        assert [verdict["state"] for verdict in verdicts(leader)] == ["intact"] * 3
+        wait_for(lambda: state_hashes_match(read_status(leader.data)), 60, "one state", every=0.2)
+        assert [verdict["state"] for verdict in verification_results(leader)] == ["intact"] * 3
     finally:
         cluster.end()
 
@@ -233,7 +241,7 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         count = metrics(leader)["conclave_audit_records_total"]
         wait_for(lambda: metrics(leader)["conclave_audit_uncopied_records"] == 0, 60, "a copy")
         leader.kill()
-        [lost] = [it for it in verdicts(others[0]) if it["state"] != "intact"]
+        [lost] = [it for it in verification_results(others[0]) if it["state"] != "intact"]
         assert (lost["node"], lost["missing_records"], max(it["last_record"] for it in lost["copies"])) == (
             number,
             0,
@@ -241,78 +249,83 @@ def test_leader_that_cannot_audit_steps_down_and_its_loss_is_reported(tmp_path):
         )
         assert run_admin(others[0], "audit", "search").returncode == 2
         wait_for(lambda: run_admin(others[0], "cluster", "remove", "--node", number).returncode == 0, 60, "the removal")
-        assert "addendum" in awaited(others[0], "CreateAccount")[0]
+        assert "addendum" in wait_for_records(others[0], "CreateAccount")[0]
     finally:
         cluster.end()
 
 
-def test_on_failure_continue_counts_missed_records(audited):
-    obstacle = block_audit_writes(audited.start(options=["--audit-on-failure", "continue"]))
+def test_on_failure_continue_counts_missed_records(audited_node):
+    obstacle = block_audit_writes(audited_node.start(options=["--audit-on-failure", "continue"]))
     wait_for(
-        lambda: list_secrets_status(audited) == 200 and metrics(audited)["conclave_audit_failing"], 60, "the failure"
+        lambda: list_secrets_status(audited_node) == 200 and metrics(audited_node)["conclave_audit_failing"],
+        60,
+        "the failure",
     )
-    assert list_secrets_status(audited, 5) == 200
+    assert list_secrets_status(audited_node, 5) == 200
     obstacle.rmdir()
 
     def is_gap_fully_recorded():
-        recorded_count = sum(int(gap["additionalEventData"]["count"]) for gap in awaited(audited, "AuditGap"))
-        return recorded_count == metrics(audited)["conclave_audit_missed_records_total"] >= 6
+        recorded_count = sum(
+            int(gap["additionalEventData"]["count"]) for gap in wait_for_records(audited_node, "AuditGap")
+        )
+        return recorded_count == metrics(audited_node)["conclave_audit_missed_records_total"] >= 6
 
     wait_for(is_gap_fully_recorded, 60, "the count")
-    assert first_bad_record(audited) == []
+    assert first_bad_record(audited_node) == []
 
 
 @LONG
-def test_full_disk_uses_the_reserve_and_then_refuses_calls(audited):
+def test_full_disk_uses_the_reserve_and_then_refuses_calls(audited_node):
     with ExitStack() as stack:
-        disk = stack.enter_context(small_file_system(audited.data / "audit", 32))
-        stack.callback(audited.end)
-        audited.start()
+        disk = stack.enter_context(small_file_system(audited_node.data / "audit", 32))
+        stack.callback(audited_node.end)
+        audited_node.start()
         wait_for((disk / "spare-4").exists, 60, "the reserve")
         with suppress(OSError):
             (disk / "ballast").write_bytes(bytes(32 << 20))
         # Each start uses up one reserved file.
         for _ in range(4):
-            audited.kill()
-            assert list_secrets_status(audited.start()) == 200
-        force_new_file(audited)
-        wait_for(lambda: audited.call("GetRandomPassword", {}).status == 503, 60, "a refusal")
-        assert audited.call("CreateSecret", {"Name": "refused", "ClientRequestToken": new_token()}).status == 503
+            audited_node.kill()
+            assert list_secrets_status(audited_node.start()) == 200
+        force_new_file(audited_node)
+        wait_for(lambda: audited_node.call("GetRandomPassword", {}).status == 503, 60, "a refusal")
+        assert audited_node.call("CreateSecret", {"Name": "refused", "ClientRequestToken": new_token()}).status == 503
         (disk / "ballast").unlink()
-        wait_for(lambda: list_secrets_status(audited) == 200, 60, "an answer")
+        wait_for(lambda: list_secrets_status(audited_node) == 200, 60, "an answer")
         assert (
-            len(records(audited, "--action", "ListSecrets", "--outcome", "ok")) == 5 and first_bad_record(audited) == []
+            len(records(audited_node, "--action", "ListSecrets", "--outcome", "ok")) == 5
+            and first_bad_record(audited_node) == []
         )
-        assert audited.call("ListSecrets", {}).json["SecretList"] == []
+        assert audited_node.call("ListSecrets", {}).json["SecretList"] == []
 
 
 @LONG
-def test_full_disk_still_has_room_to_record_a_deletion(audited):
+def test_full_disk_still_has_room_to_record_a_deletion(audited_node):
     with ExitStack() as stack:
-        disk = stack.enter_context(small_file_system(audited.data / "audit", 40))
-        stack.callback(audited.end)
-        audited.start().stop()
-        wait_until_anchored(audited.start())
+        disk = stack.enter_context(small_file_system(audited_node.data / "audit", 40))
+        stack.callback(audited_node.end)
+        audited_node.start().stop()
+        wait_until_anchored(audited_node.start())
         wait_for(
             lambda: (disk / "spare-last").exists() and len(list(disk.glob("*.records"))) == 1, 60, "the compression"
         )
-        audited.stop()
+        audited_node.stop()
         for spare in disk.glob("spare-?"):
             spare.unlink()
         with suppress(OSError):
             (disk / "ballast").write_bytes(bytes(40 << 20))
-        audited.start(options=["--audit-keep-bytes", "1"], wait=False)
+        audited_node.start(options=["--audit-keep-bytes", "1"], wait=False)
         wait_for(lambda: not (disk / f"{1:016}.packed").exists(), 60, "the deletion")
-        audited.wait_until_serving()
-        assert first_bad_record(audited) == []
+        audited_node.wait_until_serving()
+        assert first_bad_record(audited_node) == []
 
 
 @LONG
-def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
+def test_records_are_not_deleted_until_forwarded(audited_node, tmp_path):
     authority = Authority(tmp_path)
     (tmp_path / "header").write_text("Bearer word\n")
-    with receiving(authority) as receiver:
-        audited.options += [
+    with running_sink(authority) as receiver:
+        audited_node.options += [
             "--audit-sink",
             f"https://{receiver.address}/in",
             "--audit-sink-authorization-file",
@@ -324,17 +337,17 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
             "--audit-keep-bytes",
             "1",
         ]
-        secret = audited.start().client().create_secret(Name="changed", SecretString="x")
-        audited.stop()
-        wait_until_anchored(audited.start())
-        wait_for(lambda: metrics(audited)["conclave_audit_compressed_bytes"], 60, "the compression", every=0.2)
-        kept = records(audited)
+        secret = audited_node.start().client().create_secret(Name="changed", SecretString="x")
+        audited_node.stop()
+        wait_until_anchored(audited_node.start())
+        wait_for(lambda: metrics(audited_node)["conclave_audit_compressed_bytes"], 60, "the compression", every=0.2)
+        kept = records(audited_node)
         assert kept[0]["conclave"]["record"] == 1
 
         receiver.refusals = 1
-        receiver.willing.set()
-        wait_for(lambda: verdicts(audited)[0]["first_record"] > 1, 90, "the deletion", every=0.3)
-        assert first_bad_record(audited) == [] and records(audited, "--action", "AuditRecordsDeleted")
+        receiver.accepting.set()
+        wait_for(lambda: verification_results(audited_node)[0]["first_record"] > 1, 90, "the deletion", every=0.3)
+        assert first_bad_record(audited_node) == [] and records(audited_node, "--action", "AuditRecordsDeleted")
         wait_for(
             lambda: all(record in receiver.posted and record in receiver.logged for record in kept), 60, "all records"
         )
@@ -342,25 +355,25 @@ def test_records_are_not_deleted_until_forwarded(audited, tmp_path):
         assert event["detail"] == {"name": "changed", "labelUpdated": "AWSCURRENT", "versionId": secret["VersionId"]}
 
         # Acknowledged records are not sent again.
-        audited.stop()
-        position = int((audited.data / "audit" / "forwarded-sink").read_text().split()[0])
-        audited.start()
+        audited_node.stop()
+        position = int((audited_node.data / "audit" / "forwarded-sink").read_text().split()[0])
+        audited_node.start()
         wait_for(
             lambda: [line.get("eventName") for line in receiver.posted].count("StartLogging") >= 3,
             60,
             "the next records",
         )
-        assert position > 1 and not records(audited, "--action", "AuditRecordsNotForwarded")
+        assert position > 1 and not records(audited_node, "--action", "AuditRecordsNotForwarded")
 
 
 @LONG
-def test_snapshot_restore_is_audited(audited, tmp_path):
-    wait_until_anchored(audited.start())
-    admin_json(audited, "operator", "snapshot", "save", tmp_path / "snapshot")
-    assert records(audited, "--action", "SaveSnapshot")
-    audited.stop()
-    key = shutil.move(audited.data / "seal.key", tmp_path)
-    shutil.rmtree(audited.data)
-    admin_json(audited, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
-    awaited(audited.start(options=["--seal-key-file", key]), "ClusterRestored")
-    assert [verdict["state"] for verdict in verdicts(audited)] == ["removed", "intact"]
+def test_snapshot_restore_is_audited(audited_node, tmp_path):
+    wait_until_anchored(audited_node.start())
+    admin_json(audited_node, "operator", "snapshot", "save", tmp_path / "snapshot")
+    assert records(audited_node, "--action", "SaveSnapshot")
+    audited_node.stop()
+    key = shutil.move(audited_node.data / "seal.key", tmp_path)
+    shutil.rmtree(audited_node.data)
+    admin_json(audited_node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
+    wait_for_records(audited_node.start(options=["--seal-key-file", key]), "ClusterRestored")
+    assert [verdict["state"] for verdict in verification_results(audited_node)] == ["removed", "intact"]

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from support.admin import run_admin
-from support.audit import awaited, receiving, records, wait_until_anchored
+from support.audit import records, running_sink, wait_for_records, wait_until_anchored
 from support.certificates import Authority
 from support.cluster import Cluster
-from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.waiting import wait_for
 
@@ -42,8 +42,8 @@ def test_sink_that_rejects_records_raises_a_finding(make_node, tmp_path):
     authority = Authority(tmp_path)
     header = tmp_path / "header"
     header.write_text("Bearer wrong\n")
-    with receiving(authority) as receiver:
-        receiver.willing.set()
+    with running_sink(authority) as receiver:
+        receiver.accepting.set()
         node = make_node(
             options=[
                 *WATCHED,
@@ -81,15 +81,15 @@ def test_damage_is_detected_automatically_and_by_verify_and_export(tmp_path, req
             file.write(bytes(16))
 
     def repair():
-        follow(wait_for_finding(first, "audit-damaged", "node 2", seen_by=[second]), second)
+        run_advice(wait_for_finding(first, "audit-damaged", "node 2", seen_by=[second]), second)
         wait_for_no_finding(first, "audit-damaged", seen_by=[second])
         assert len(records(first, "--secret", "early")) == 1
 
     second.client().create_secret(Name="early")
-    awaited(first, "CreateSecret")
+    wait_for_records(first, "CreateSecret")
     restart()
     wait_for(lambda: len(list(folder.glob("*.records"))) == 1, 30, "the compression")
-    assert not shown(first, "audit-damaged")
+    assert not findings_with_code(first, "audit-damaged")
     # The damaged file is not the newest one, which startup reads anyway.
     restart(corrupt_oldest_file)
     wait_for_finding(first, "audit-damaged", "node 2", seen_by=[second])

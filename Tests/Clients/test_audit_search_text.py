@@ -7,7 +7,7 @@ import json
 import pytest
 
 from support.audit import AUDITED, records
-from support.denials import signed
+from support.denials import signed_call
 from support.keys import user
 from support.node import MARKER, Node
 from support.operator import conclave
@@ -29,7 +29,7 @@ SEARCHES = {
 
 
 @pytest.fixture(scope="module")
-def audited(tmp_path_factory):
+def audited_node(tmp_path_factory):
     node = Node(tmp_path_factory.mktemp("search-text"), options=AUDITED)
     try:
         node.init()
@@ -39,29 +39,29 @@ def audited(tmp_path_factory):
 
 
 @pytest.mark.parametrize("operation", SEARCHES)
-def test_a_search_is_recorded_without_its_text(audited, operation):
+def test_a_search_is_recorded_without_its_text(audited_node, operation):
     service, members = SEARCHES[operation]
-    allowed = user(audited, "*")
-    refused = user(audited)
+    allowed = user(audited_node, "*")
+    refused = user(audited_node)
     statuses = [
-        signed(audited, who.credentials, service, operation, members(text)).status
+        signed_call(audited_node, who.credentials, service, operation, members(text)).status
         for who in (allowed, refused)
         for text in TEXTS
     ]
     assert statuses[0] == 200 and statuses[2] == 400
-    found = records(audited, "--action", operation)
+    found = records(audited_node, "--action", operation)
     assert len(found) == len(statuses) and [record for record in found if MARKER in json.dumps(record)] == []
 
 
-def test_secret_list_records_no_text(audited):
-    who = user(audited, "*")
+def test_secret_list_records_no_text(audited_node):
+    who = user(audited_node, "*")
     key = {
         "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"],
         "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"],
     }
     # A value in Base64 may contain slashes.
     for text in (MARKER, f"{MARKER}/x+y=="):
-        done = conclave("secret", "list", text, **{**audited.client_environment(), **key})
+        done = conclave("secret", "list", text, **{**audited_node.client_environment(), **key})
         assert done.returncode == 0, done.stderr
-    found = records(audited, "--principal", who.arn)
+    found = records(audited_node, "--principal", who.arn)
     assert len(found) >= 2 and [record for record in found if MARKER in json.dumps(record)] == []

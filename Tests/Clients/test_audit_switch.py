@@ -11,9 +11,9 @@ from threading import Event
 import pytest
 
 from support.admin import admin_json, run_admin
-from support.audit import awaited, records, verdicts, wait_until_anchored
+from support.audit import records, verification_results, wait_for_records, wait_until_anchored
 from support.cluster import Cluster
-from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_name, new_token, new_value
 from support.operator import conclave
@@ -82,7 +82,7 @@ def test_first_call_to_each_node_is_audited(cluster):
     assert sorted(
         record["conclave"]["node"] for record in records(cluster.nodes[0], "--action", "GetRandomPassword")
     ) == [1, 2, 3]
-    assert not shown(cluster.nodes[0], "audit-off")
+    assert not findings_with_code(cluster.nodes[0], "audit-off")
 
 
 @LONG
@@ -120,10 +120,10 @@ def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     for number, node in enumerate(cluster.nodes, 1):
         assert last_stop_logging_data(first, number)["switchedOffBy"].endswith(" on node 2")
         wait_until_anchored(node)
-    assert [verdict["state"] for verdict in verdicts(first)] == ["intact"] * 3
+    assert [verdict["state"] for verdict in verification_results(first)] == ["intact"] * 3
 
-    assert follow(finding) == "The audit trail is on.\n"
-    assert not any(shown(node, "audit-off") for node in cluster.nodes)
+    assert run_advice(finding) == "The audit trail is on.\n"
+    assert not any(findings_with_code(node, "audit-off") for node in cluster.nodes)
     after = [read(node) for node in cluster.nodes]
     found = records_by_request_id(first)
     assert (
@@ -175,7 +175,7 @@ def test_every_call_under_load_has_one_record_while_auditing_is_on(cluster):
         wait_until_anchored(node)
     written = [record["requestID"] for record in records(first, "--action", "CreateSecret")]
     assert set(early + answered[count:]) <= set(written) and len(written) == len(set(written))
-    assert [verdict["state"] for verdict in verdicts(first)] == ["intact"] * 3
+    assert [verdict["state"] for verdict in verification_results(first)] == ["intact"] * 3
 
 
 @pytest.mark.parametrize("absence", ["stopped", "paused"])
@@ -224,7 +224,7 @@ def test_node_setting_overrides_the_switch_and_is_reported(cluster):
     third.start(same_port=True)
     cluster.wait_until_healthy()
     requests.append(read(third))
-    wait_for(lambda: not shown(first, "audit-off-on-node"), 30, "the end of the finding", every=0.5)
+    wait_for(lambda: not findings_with_code(first, "audit-off-on-node"), 30, "the end of the finding", every=0.5)
     found = records_by_request_id(first)
     assert [request in found for request in requests] == [False, True, False, False, True]
     # Node 3 received the command while it kept no trail, so the other nodes record who issued it.
@@ -245,7 +245,7 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
         admin_json(node, "operator", "snapshot", "restore", tmp_path / "snapshot", "--seal-key-file", key)
     wait_for_finding(node.start(), "audit-off", "cluster")
     finding = wait_for(
-        lambda: [it for it in shown(node, "audit-off") if it["advice"].startswith("conclave")],
+        lambda: [it for it in findings_with_code(node, "audit-off") if it["advice"].startswith("conclave")],
         30,
         "the upgrade",
         every=0.5,
@@ -254,13 +254,13 @@ def test_cluster_from_an_earlier_release_stays_unaudited_until_switched_on(tmp_p
     assert refused.returncode == 2 and "keeps no audit trail" in refused.stderr
     assert not (node.data / "audit").exists()
 
-    follow(finding)
+    run_advice(finding)
     answer = node.call("ListSecrets", {})
     assert [record["requestID"] for record in records(node, "--action", "ListSecrets")] == [
         answer.headers["x-amzn-requestid"]
     ]
     if source == "snapshot":
-        awaited(node, "ClusterRestored")
+        wait_for_records(node, "ClusterRestored")
     wait_for_no_finding(node, "audit-off")
 
 

@@ -17,7 +17,7 @@ from support.node import executable, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
@@ -28,7 +28,7 @@ DENIED = "AccessDeniedException"
 
 @pytest.fixture
 def last_release() -> str:
-    return previous("--0.8")
+    return previous_executable("--0.8")
 
 
 def manual_section(heading: str) -> str:
@@ -175,8 +175,8 @@ def test_new_policies_require_regions_sharing_the_account_to_upgrade(tmp_path, l
         home = regions.home
         away = regions.away
         iam = regions.home.client(service="iam")
-        regions.operate(away, "accounts", "follow", HOME)
-        regions.operate(home, "accounts", "share", AWAY)
+        regions.region_command(away, "accounts", "follow", HOME)
+        regions.region_command(home, "accounts", "share", AWAY)
         somebody = user(home)
         attachment = {"UserName": somebody.credentials["UserName"], "PolicyArn": AWS + "ReadOnlyAccess"}
         with refusal("InvalidInput", containing=[f"once the region {AWAY}, which shares this account"]):
@@ -234,12 +234,12 @@ def test_accounts_using_new_policies_can_be_shared_right_after_pairing(tmp_path,
         token = tmp_path / "token"
         somebody = user_with_policies(home, "ReadOnlyAccess")
         # Unpairing makes each region forget the other's feature level.
-        regions.operate(home, "remove", AWAY)
-        regions.operate(away, "remove", HOME)
-        token.write_text(regions.operate(home, "token", "create"))
-        regions.operate(away, "add", HOME, "--endpoint", home.options[-1], "--token-file", token, *options)
-        regions.operate(home, "accounts", "share", AWAY)
-        regions.operate(away, "accounts", "follow", HOME)
+        regions.region_command(home, "remove", AWAY)
+        regions.region_command(away, "remove", HOME)
+        token.write_text(regions.region_command(home, "token", "create"))
+        regions.region_command(away, "add", HOME, "--endpoint", home.options[-1], "--token-file", token, *options)
+        regions.region_command(home, "accounts", "share", AWAY)
+        regions.region_command(away, "accounts", "follow", HOME)
         wait_for(
             lambda: outcome(client(away, somebody, "secretsmanager").list_secrets) == "ok",
             ARRIVES_SECONDS,

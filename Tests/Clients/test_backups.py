@@ -11,7 +11,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.disk import mounted, small_file_system
-from support.findings import WATCHED, follow, shown, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_value
 from support.operator import conclave, refusal
@@ -108,7 +108,7 @@ def test_leader_saves_snapshots_and_any_node_can_verify_them(tmp_path: Path) -> 
             content = bytearray(file.read_bytes())
             content[-100] ^= 1
             file.write_bytes(content)
-        follow(finding)
+        run_advice(finding)
         wait_for_no_finding(others[0], "backup-unproved")
         assert {path.name for path in shared.iterdir()} == foreign | {path.name for path in own()}, (
             "a file went or was left that should not"
@@ -153,7 +153,7 @@ def test_node_saves_immediately_once_it_has_a_directory(make_node: Callable[...,
     assert "save_failed_at" in schedule(node)
     text = conclave("operator", "snapshot", "schedule", "--data-dir", node.data).stdout
     assert text.startswith("Snapshots are failing.") and " UTC: node 1: this node has no snapshot-directory" in text
-    [finding] = wait_for(lambda: shown(node, "backup-failing"), 30, "the finding", every=0.25)
+    [finding] = wait_for(lambda: findings_with_code(node, "backup-failing"), 30, "the finding", every=0.25)
     assert finding["advice"].startswith("Set snapshot-directory")
     node.stop()
     start_with_directory(node, tmp_path)
@@ -168,7 +168,7 @@ def test_schedule_that_never_succeeded_raises_a_critical_finding(
     finding = wait_for_finding(node, "backup-failing")
     assert finding["severity"] == "critical" and "No such file" in finding["text"]
     (tmp_path / "later").mkdir()
-    follow(finding)
+    run_advice(finding)
     wait_for_no_finding(node, "backup-failing")
     wait_for(lambda: snapshots(tmp_path / "later"), 30, "a snapshot")
 

@@ -237,7 +237,7 @@ def freeze(disk: ImageDisk, how: str) -> None:
 def leads_when_asked(cluster: Cluster, node: Node, number: int) -> bool:
     """A node that has not caught up is refused."""
     with suppress(Refused):
-        cluster.ask(lambda data: cluster.program.transfer(data, number))
+        cluster.run_on_any_node(lambda data: cluster.program.transfer(data, number))
     return cluster.leader() is node
 
 

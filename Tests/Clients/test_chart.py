@@ -125,11 +125,11 @@ def render(values: dict, release: str = "conclave", chart: Path = CHART) -> list
 
 
 @functools.cache
-def rendered(name: str) -> list:
+def render_preset(name: str) -> list:
     return render(VALUES[name])
 
 
-def one(resources: list, kind: str, name: str = "") -> dict:
+def find_resource(resources: list, kind: str, name: str = "") -> dict:
     (found,) = [
         resource for resource in resources if resource["kind"] == kind and name in ("", resource["metadata"]["name"])
     ]
@@ -149,7 +149,9 @@ def variables(container: dict) -> dict:
 
 
 def plan(resources: list) -> dict:
-    return json.loads(one(resources, "StatefulSet")["spec"]["template"]["metadata"]["annotations"]["conclave/plan"])
+    return json.loads(
+        find_resource(resources, "StatefulSet")["spec"]["template"]["metadata"]["annotations"]["conclave/plan"]
+    )
 
 
 def steps(resources: list) -> dict:
@@ -157,16 +159,18 @@ def steps(resources: list) -> dict:
 
 
 def test_rendered_resources_match_kubernetes_schemas() -> None:
-    distinct = {json.dumps(resource): resource for name in ("default", "all", "restore") for resource in rendered(name)}
+    distinct = {
+        json.dumps(resource): resource for name in ("default", "all", "restore") for resource in render_preset(name)
+    }
     for resource in distinct.values():
         if resource["kind"] not in CUSTOM_KINDS:
             kubernetes_validate.validate(resource, kubernetes_validate.latest_version(), strict=True)
-    assert {resource["kind"] for resource in rendered("all")} >= CUSTOM_KINDS | {"Ingress", "Deployment"}
+    assert {resource["kind"] for resource in render_preset("all")} >= CUSTOM_KINDS | {"Ingress", "Deployment"}
 
 
 @pytest.mark.parametrize("name", VALUES)
 def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> None:
-    for resource in (one(rendered(name), kind) for kind in ("StatefulSet", "Job", "Pod")):
+    for resource in (find_resource(render_preset(name), kind) for kind in ("StatefulSet", "Job", "Pod")):
         context = pod(resource)["securityContext"]
         volumes = {volume["name"]: volume for volume in pod(resource)["volumes"]}
         assert context["runAsNonRoot"] and context["seccompProfile"] == {"type": "RuntimeDefault"}
@@ -182,7 +186,7 @@ def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> No
                 [
                     container.get("args"),
                     container.get("env"),
-                    steps(rendered(name)) if resource["kind"] == "StatefulSet" else "",
+                    steps(render_preset(name)) if resource["kind"] == "StatefulSet" else "",
                 ]
             )
             folders = {
@@ -194,8 +198,8 @@ def test_pods_are_restricted_and_mount_the_files_they_reference(name: str) -> No
 
 @pytest.mark.parametrize("name", VALUES)
 def test_executable_accepts_the_charts_commands_and_settings(name: str) -> None:
-    resources = rendered(name)
-    first, job, test = (containers(one(resources, kind)) for kind in ("StatefulSet", "Job", "Pod"))
+    resources = render_preset(name)
+    first, job, test = (containers(find_resource(resources, kind)) for kind in ("StatefulSet", "Job", "Pod"))
     prepare = first[1]["args"]
     commands = [first[0]["args"], prepare, prepare[prepare.index("--") + 1 :], job[0]["args"], test[0]["args"]]
     commands += [
@@ -217,7 +221,7 @@ def test_executable_accepts_the_charts_commands_and_settings(name: str) -> None:
 
 
 def test_only_the_job_can_create_secrets_and_it_cannot_replace_them() -> None:
-    resources = rendered("all")
+    resources = render_preset("all")
     assert not {resource["kind"] for resource in resources} & {
         "Secret",
         "PersistentVolumeClaim",
@@ -229,13 +233,13 @@ def test_only_the_job_can_create_secrets_and_it_cannot_replace_them() -> None:
         for binding in resources
         if binding["kind"] == "RoleBinding"
         for subject in binding["subjects"]
-        for rule in one(resources, "Role", binding["roleRef"]["name"])["rules"]
+        for rule in find_resource(resources, "Role", binding["roleRef"]["name"])["rules"]
         if {"secrets", "*"} & set(rule["resources"])
         for verb in rule["verbs"]
     }
     assert rights == {("conclave-bootstrap", "get"), ("conclave-bootstrap", "create")}
     accounts = {
-        kind: pod(one(resources, kind)).get("serviceAccountName")
+        kind: pod(find_resource(resources, kind)).get("serviceAccountName")
         for kind in ("Job", "StatefulSet", "Pod", "Deployment")
     }
     assert accounts == {
@@ -247,27 +251,34 @@ def test_only_the_job_can_create_secrets_and_it_cannot_replace_them() -> None:
 
 
 def test_rendering_is_deterministic_and_has_no_install_hooks_for_argo_cd() -> None:
-    resources = rendered("default")
+    resources = render_preset("default")
     assert render({}) == resources
     assert not any("lookup" in path.read_text() for path in (CHART / "templates").iterdir())
     assert [resource["metadata"].get("annotations", {}).get("helm.sh/hook") for resource in resources].count(
         None
     ) == len(resources) - 1
-    assert one(resources, "Pod")["metadata"]["annotations"]["helm.sh/hook"] == "test"
-    assert "data" not in one(resources, "ConfigMap", "conclave-authority")
-    assert "persistentVolumeClaimRetentionPolicy" not in one(resources, "StatefulSet")["spec"]
+    assert find_resource(resources, "Pod")["metadata"]["annotations"]["helm.sh/hook"] == "test"
+    assert "data" not in find_resource(resources, "ConfigMap", "conclave-authority")
+    assert "persistentVolumeClaimRetentionPolicy" not in find_resource(resources, "StatefulSet")["spec"]
 
 
 def test_changing_the_replica_count_restarts_no_node() -> None:
-    three = rendered("default")
+    three = render_preset("default")
     five = render({"replicas": 5})
-    assert one(three, "StatefulSet")["spec"]["template"] == one(five, "StatefulSet")["spec"]["template"]
-    assert one(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
-    assert one(three, "Job")["metadata"]["name"] != one(five, "Job")["metadata"]["name"], "a Job cannot be changed"
+    assert (
+        find_resource(three, "StatefulSet")["spec"]["template"]
+        == find_resource(five, "StatefulSet")["spec"]["template"]
+    )
+    assert find_resource(five, "StatefulSet")["metadata"]["annotations"] == {"conclave/nodes": "5"}
+    assert find_resource(three, "Job")["metadata"]["name"] != find_resource(five, "Job")["metadata"]["name"], (
+        "a Job cannot be changed"
+    )
 
 
 def test_plan_contains_the_immutable_region_and_account() -> None:
-    planned = [(plan(rendered(name))["region"], plan(rendered(name))["account"]) for name in ("all", "restore")]
+    planned = [
+        (plan(render_preset(name))["region"], plan(render_preset(name))["account"]) for name in ("all", "restore")
+    ]
     assert planned == [("eu-west-1", "000000000042"), ("us-east-1", "")]
 
 
@@ -278,7 +289,11 @@ def test_chart_contains_no_symlinks() -> None:
 
 def test_job_creates_only_the_keys_that_are_needed() -> None:
     def create_flags(name: str) -> list:
-        return [word for word in containers(one(rendered(name), "Job"))[0]["args"] if word.startswith("--create-")]
+        return [
+            word
+            for word in containers(find_resource(render_preset(name), "Job"))[0]["args"]
+            if word.startswith("--create-")
+        ]
 
     assert create_flags("default") == ["--create-seal-key", "--create-admin-key"]
     assert create_flags("restore") == []
@@ -289,7 +304,7 @@ def test_each_feature_opens_its_egress() -> None:
     def ports(name: str) -> dict:
         return {
             port["port"]: rule.get("to")
-            for rule in one(rendered(name), "NetworkPolicy", "conclave")["spec"]["egress"]
+            for rule in find_resource(render_preset(name), "NetworkPolicy", "conclave")["spec"]["egress"]
             for port in rule["ports"]
         }
 
@@ -313,15 +328,15 @@ def test_network_policies_have_numeric_ports_and_allow_openshifts_dns() -> None:
         for file in (REPOSITORY / "Deploy/kubernetes").glob("*.yaml")
         for resource in yaml.safe_load_all(file.read_text())
     ]
-    for resources in (rendered("all"), plain):
+    for resources in (render_preset("all"), plain):
         policies = [resource for resource in resources if resource["kind"] == "NetworkPolicy"]
         assert all(
             isinstance(port, int)
             for policy in policies
             for port, _ in ports(policy, "ingress") | ports(policy, "egress")
         )
-        policy = one(policies, "NetworkPolicy", "conclave")
-        node = pod(one(resources, "StatefulSet"))["containers"][0]
+        policy = find_resource(policies, "NetworkPolicy", "conclave")
+        node = pod(find_resource(resources, "StatefulSet"))["containers"][0]
         assert ports(policy, "ingress") == {(port["containerPort"], "TCP") for port in node["ports"]}
         assert ports(policy, "egress") >= {(5353, "UDP"), (5353, "TCP")}
 
@@ -330,7 +345,9 @@ def test_openshift_may_assign_the_user_and_groups() -> None:
     ids = ("runAsUser", "runAsGroup", "fsGroup")
     resources = render({"podSecurityContext": dict.fromkeys(ids)})
     assert not [name for name in ids if f'"{name}"' in json.dumps(resources)]
-    assert all(pod(one(resources, kind))["securityContext"]["runAsNonRoot"] for kind in ("StatefulSet", "Job", "Pod"))
+    assert all(
+        pod(find_resource(resources, kind))["securityContext"]["runAsNonRoot"] for kind in ("StatefulSet", "Job", "Pod")
+    )
 
 
 def test_env_replaces_the_charts_variables() -> None:
@@ -343,7 +360,8 @@ def test_env_replaces_the_charts_variables() -> None:
         {"name": "POD_NAME", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "metadata.name"}}},
     ]
     replaced, default = (
-        containers(one(resources, "StatefulSet")) for resources in (render({"env": given}), rendered("default"))
+        containers(find_resource(resources, "StatefulSet"))
+        for resources in (render({"env": given}), render_preset("default"))
     )
     for container, original in zip(replaced, default):
         kept = [variable for variable in original["env"] if variable["name"] not in variables({"env": given})]
@@ -356,7 +374,7 @@ def test_env_replaces_the_charts_variables() -> None:
 
 
 def test_env_may_be_null() -> None:
-    assert one(render({"env": None}), "StatefulSet") == one(rendered("default"), "StatefulSet")
+    assert find_resource(render({"env": None}), "StatefulSet") == find_resource(render_preset("default"), "StatefulSet")
 
 
 def test_a_parent_chart_may_switch_the_chart_on_and_off(tmp_path: Path) -> None:
@@ -365,16 +383,16 @@ def test_a_parent_chart_may_switch_the_chart_on_and_off(tmp_path: Path) -> None:
     (tmp_path / "Chart.yaml").write_text(
         json.dumps({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [dependency]})
     )
-    assert one(render({"conclave": {"enabled": True}}, chart=tmp_path), "StatefulSet") == one(
-        rendered("default"), "StatefulSet"
+    assert find_resource(render({"conclave": {"enabled": True}}, chart=tmp_path), "StatefulSet") == find_resource(
+        render_preset("default"), "StatefulSet"
     )
     assert render({"conclave": {"enabled": False}}, chart=tmp_path) == []
 
 
 def test_special_characters_in_values_are_escaped() -> None:
-    resources = rendered("all")
+    resources = render_preset("all")
     assert f"--client-id={ODD}\nx: y" in steps(resources)["sign-in"]["commands"][0]
-    assert variables(containers(one(resources, "StatefulSet"))[2])[
+    assert variables(containers(find_resource(resources, "StatefulSet"))[2])[
         "CONCLAVE_SNAPSHOT_URL"
     ] == f"s3://bucket/{ODD}".replace("$", "$$")
     assert "--keep=1000000" in steps(resources)["backups"]["commands"][0]
@@ -387,12 +405,12 @@ def test_configmap_digest_cannot_confirm_a_guessed_client_secret() -> None:
     include the seal key.
     """
     assert {"/run/conclave/sign-in/client-secret", "/run/conclave/seal/seal.key"} <= set(
-        steps(rendered("all"))["sign-in"]["files"]
+        steps(render_preset("all"))["sign-in"]["files"]
     )
 
 
 def test_certificate_rules_and_dashboard_are_complete() -> None:
-    resources = rendered("all")
+    resources = render_preset("all")
     names = {
         "conclave.conclave.svc",
         "conclave-nodes.conclave.svc",
@@ -401,31 +419,31 @@ def test_certificate_rules_and_dashboard_are_complete() -> None:
         "b.example.org",
         "*.example.org",
     }
-    assert set(one(resources, "Certificate")["spec"]["dnsNames"]) >= names
-    rules = one(resources, "PrometheusRule")
+    assert set(find_resource(resources, "Certificate")["spec"]["dnsNames"]) >= names
+    rules = find_resource(resources, "PrometheusRule")
     assert rules["spec"] == yaml.safe_load((REPOSITORY / "Deploy/watch/alerts.yaml").read_text())
     assert rules["metadata"]["labels"]["release"] == "prometheus"
     assert (
-        one(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"]
+        find_resource(resources, "ConfigMap", "conclave-dashboard")["data"]["conclave.json"]
         == (REPOSITORY / "Deploy/watch/dashboard.json").read_text()
     )
-    monitor = one(resources, "ServiceMonitor")["spec"]
-    service = one(resources, "Service", "conclave-nodes")
+    monitor = find_resource(resources, "ServiceMonitor")["spec"]
+    service = find_resource(resources, "Service", "conclave-nodes")
     assert monitor["selector"]["matchLabels"].items() <= service["metadata"]["labels"].items()
     assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
     assert service["spec"]["publishNotReadyAddresses"], "for metrics and old data without a majority"
 
 
 def test_the_runner_is_off_or_in_its_own_namespace() -> None:
-    assert "runner" not in json.dumps(rendered("default"))
+    assert "runner" not in json.dumps(render_preset("default"))
     runner = [
         resource
-        for resource in rendered("all")
+        for resource in render_preset("all")
         if resource["metadata"]["name"] == "conclave-runner" and resource["kind"] != "Namespace"
     ]
     assert (
         {resource["metadata"]["namespace"] for resource in runner}
-        == {one(rendered("all"), "Namespace")["metadata"]["name"]}
+        == {find_resource(render_preset("all"), "Namespace")["metadata"]["name"]}
         != {"conclave"}
     )
 
@@ -478,11 +496,13 @@ def test_plain_manifests_match_the_chart() -> None:
     for name in ("nodes", "services", "network", "runner"):
         text = (REPOSITORY / f"Deploy/kubernetes/{name}.yaml").read_text().replace("$(POD_NAMESPACE)", "conclave")
         for plain in yaml.safe_load_all(text):
-            found |= set(differences(plain, one(resources, plain["kind"], plain["metadata"]["name"]), plain["kind"]))
+            found |= set(
+                differences(plain, find_resource(resources, plain["kind"], plain["metadata"]["name"]), plain["kind"])
+            )
             if plain["kind"] == "StatefulSet":
                 # Kubernetes does not allow these fields to change when the chart adopts an existing StatefulSet.
                 for key in ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"):
-                    assert plain["spec"][key] == one(resources, "StatefulSet")["spec"][key]
+                    assert plain["spec"][key] == find_resource(resources, "StatefulSet")["spec"][key]
     assert {path.replace(".spec.template.spec", "") for path in found} == {
         # The chart has the namespace at render time, and on scale-down its nodes wait until they are removed.
         "StatefulSet.containers.conclave.env.POD_NAMESPACE",

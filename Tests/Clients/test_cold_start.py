@@ -102,7 +102,7 @@ def test_node_removed_while_down_cannot_rejoin(cluster):
     number = cluster.number(removed)
     cluster.wait_until_healthy()
     removed.kill()
-    cluster.ask(lambda data: cluster.program.remove(data, number))
+    cluster.run_on_any_node(lambda data: cluster.program.remove(data, number))
     away.kill()
     start_on_day(400, *others)
     start_on_day(400, removed, wait=False)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from support.keys import neighbour
+from support.keys import new_account_root
 from support.node import Node, executable, new_value
 from support.operator import conclave
 from support.programs import conda
@@ -28,7 +28,7 @@ SHELLS = ["bash", pytest.param("zsh", marks=pytest.mark.real), pytest.param("fis
 
 @pytest.fixture(scope="module")
 def environment(node: Node) -> dict:
-    root = neighbour(node)
+    root = new_account_root(node)
     for name in "prod/payments/db", "prod/payments/key", "prod/web/only", "mail/ana@example.com", "gone":
         root.sm.create_secret(Name=name, SecretString=new_value())
     root.sm.delete_secret(SecretId="gone")

@@ -63,7 +63,7 @@ class Firefox:
             "return [...document.querySelectorAll(arguments[0])].map(each => each.textContent)", selector
         )
 
-    def shows(self, selector: str, *texts: str) -> None:
+    def wait_for_texts(self, selector: str, *texts: str) -> None:
         wait_for(lambda: self.texts(selector) == list(texts), 30, f"the text of {selector}", every=0.1)
 
 
@@ -104,18 +104,18 @@ def test_sign_in_browse_create_and_reveal_a_secret(firefox: Firefox, make_node: 
     firefox.enter("Access key ID", node.access_key_id)
     firefox.enter("Secret access key", node.secret_access_key)
     firefox.press("Sign in")
-    firefox.shows("h1", "Overview")
+    firefox.wait_for_texts("h1", "Overview")
     firefox.driver.refresh()
-    firefox.shows("h1", "Overview")
+    firefox.wait_for_texts("h1", "Overview")
 
     for area in AREAS:
         firefox.press(area)
-        firefox.shows("body:not(:has([aria-busy])) header [aria-current]", area)
+        firefox.wait_for_texts("body:not(:has([aria-busy])) header [aria-current]", area)
         assert firefox.texts("h1, main .notice.bad") == [area]
 
     firefox.press("Secrets")
     firefox.enter("Search", "STRIPE")
-    firefox.shows("tbody a", "prod/payments/stripe-key")
+    firefox.wait_for_texts("tbody a", "prod/payments/stripe-key")
 
     firefox.press("Store a new secret")
     firefox.enter("Name", "prod/shop/db")
@@ -126,4 +126,4 @@ def test_sign_in_browse_create_and_reveal_a_secret(firefox: Firefox, make_node: 
     reveal_button = firefox.control("button", "Reveal password")
     assert value not in firefox.driver.page_source
     reveal_button.click()
-    firefox.shows(".members td code", value)
+    firefox.wait_for_texts(".members td code", value)

@@ -65,10 +65,10 @@ class Container:
         self.network = network
         self.host = host
         self.mounts = mounts
-        self.environment = plain_environment(**{name: self._here(text) for name, text in variables.items()})
+        self.environment = plain_environment(**{name: self._localize(text) for name, text in variables.items()})
         self.process: subprocess.Popen | None = None
 
-    def _here(self, text: str) -> str:
+    def _localize(self, text: str) -> str:
         text = re.sub(r"([\w.-]+):(\d+)", lambda found: self.address(int(found[2]), found[1]), text)
         for mount_path, folder in self.mounts.items():
             text = text.replace(mount_path, str(folder))
@@ -79,7 +79,7 @@ class Container:
         return self.network.address(self.host if is_own else host, port, is_own)
 
     def command(self, arguments: tuple) -> list:
-        return [*self.network.through, executable(), *map(self._here, arguments)]
+        return [*self.network.through, executable(), *map(self._localize, arguments)]
 
     def run(self, *arguments: str) -> str:
         done = subprocess.run(
@@ -102,7 +102,7 @@ class Container:
             self.command(arguments), env=self.environment, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL
         )
 
-    def answers(self, path: str) -> bool:
+    def is_ok(self, path: str) -> bool:
         assert self.process is not None and self.process.poll() is None, "it ended"
         try:
             with urllib.request.urlopen(f"http://{self.address(OPS)}{path}", timeout=5) as answer:
@@ -179,11 +179,11 @@ def test_compose_file_starts_a_cluster(containers: list, tmp_path: Path) -> None
     (command,) = re.findall(r"docker compose run --rm node-1 (.+)", PAGE)
     key = json.loads(first.run(*command.split(), "--format", "json"))
     first.start()
-    wait_for(lambda: first.answers("/health"), 30, "the first node")
+    wait_for(lambda: first.is_ok("/health"), 30, "the first node")
     for host in ("node-2", "node-3"):
         node = add(host, first.run("cluster", "token", "create").strip())
         node.start()
-        wait_for(lambda node=node: node.answers("/health"), 30, host)
+        wait_for(lambda node=node: node.is_ok("/health"), 30, host)
         assert node.run(*COMPOSE[host]["healthcheck"]["test"][2:])
     assert_cluster_works(containers, key, tmp_path)
 
@@ -261,7 +261,7 @@ def test_kubernetes_manifests_start_a_cluster(containers: list, tmp_path: Path) 
 
     def wait_until_ready(node: Container) -> None:
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
-            wait_for(lambda path=manifest[probe]["httpGet"]["path"]: node.answers(path), 60, f"{probe} of {node.host}")
+            wait_for(lambda path=manifest[probe]["httpGet"]["path"]: node.is_ok(path), 60, f"{probe} of {node.host}")
 
     def voters() -> list:
         return [

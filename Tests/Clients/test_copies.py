@@ -14,16 +14,16 @@ import pytest
 from harness.program import read_status
 from support import audit
 from support.cluster import Cluster
-from support.copies import OldSnapshot, is_accepted, operate, replace_seal, run
-from support.findings import follow, wait_for_finding, wait_for_no_finding
-from support.functions import STEPS, Turn, ask, command, receive, register, rotation
-from support.identities import as_somebody, document
+from support.copies import OldSnapshot, command_output, is_accepted, replace_seal, run
+from support.findings import run_advice, wait_for_finding, wait_for_no_finding
+from support.functions import STEPS, Invocation, command, raw_call, receive, register, rotation
+from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
 from support.marks import LONG, long_cases
 from support.node import START_SECONDS, Node, executable, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
-from support.release import LEVEL, has_one_state, previous, status
+from support.release import LEVEL, previous_executable, state_hashes_match, status
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("backups"), pytest.mark.timeout(400)]
@@ -45,7 +45,7 @@ def save(tmp_path: Path) -> Iterator[Callable[[Node], OldSnapshot]]:
 
 @pytest.fixture
 def last_release() -> str:
-    return previous("--0.8")
+    return previous_executable("--0.8")
 
 
 @pytest.fixture(params=["this release", *long_cases("last release")])
@@ -59,7 +59,7 @@ def upgrade(node: Node) -> None:
         node.stop()
         node.binary = executable()
         node.start(same_port=True)
-        operate(node, "cluster", "upgrade", "--activate")
+        command_output(node, "cluster", "upgrade", "--activate")
 
 
 def session(node: Node, seconds: int = HOUR) -> dict:
@@ -84,7 +84,7 @@ def session_by_own_provider(copy: Node, role: str) -> dict:
     arn = iam.create_open_id_connect_provider(Url=provider.url, ClientIDList=["sts.amazonaws.com"])[
         "OpenIDConnectProviderArn"
     ]
-    operate(copy, "access", "provider-keys", arn, provider.key_set)
+    command_output(copy, "access", "provider-keys", arn, provider.key_set)
     iam.update_assume_role_policy(
         RoleName="admin", PolicyDocument=document("sts:AssumeRoleWithWebIdentity", Principal={"Federated": arn})
     )
@@ -105,7 +105,7 @@ def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, 
     copy = snapshot.restore()
     other = snapshot.restore().start()
     # This also holds while the copy stays at the snapshot's feature level.
-    operate(copy, "cluster", "upgrade", "--hold")
+    command_output(copy, "cluster", "upgrade", "--hold")
     copy_sessions = [session(copy.start()), session_by_own_provider(copy, role)]
     for credentials in copy_sessions:
         assert [is_accepted(node, credentials) for node in (copy, original, other)] == [True, False, False]
@@ -116,13 +116,13 @@ def test_restored_cluster_shares_no_sessions_with_the_original(make_node, save, 
         copy.binary = binary
         copy.start(same_port=True)
 
-    operate(copy, "cluster", "upgrade", "--activate")
+    command_output(copy, "cluster", "upgrade", "--activate")
     joiner = Node(copy.directory / "joiner")
     joiner.secret_access_key = copy.secret_access_key
     snapshot.copies.append(joiner)
     joiner.start(
         options=["--join", copy.peer_address],
-        environment={"CONCLAVE_JOIN_TOKEN": operate(copy, "cluster", "token", "create").strip()},
+        environment={"CONCLAVE_JOIN_TOKEN": command_output(copy, "cluster", "token", "create").strip()},
     )
     assert is_accepted(joiner, copy_sessions[0]) and not is_accepted(joiner, before)
     assert status(executable(), joiner)["rotations_paused"]
@@ -141,7 +141,9 @@ def test_old_snapshot_and_seal_key_cannot_forge_sessions_after_end_sessions(make
     assert is_accepted(production, by_keyring), "the snapshot does hold the key"
 
     replace_seal(production, tmp_path / "new-seal.key")
-    assert "sessions under the old keys have ended" in operate(production, "operator", "rotate-keys", "--end-sessions")
+    assert "sessions under the old keys have ended" in command_output(
+        production, "operator", "rotate-keys", "--end-sessions"
+    )
 
     for _ in ("at once", "after a restart"):
         for credentials in (
@@ -161,13 +163,13 @@ def test_old_session_key_accepts_only_sessions_it_could_have_signed(make_node, s
     iam = node.client(service="iam")
     iam.create_user(UserName="ann")
     iam.put_user_policy(UserName="ann", PolicyName="all", PolicyDocument=document("*", Resource="*"))
-    sts = as_somebody(node, iam.create_access_key(UserName="ann")["AccessKey"], "sts")
+    sts = client_with_credentials(node, iam.create_access_key(UserName="ann")["AccessKey"], "sts")
     longest = sts.get_session_token(DurationSeconds=36 * HOUR)["Credentials"]
     snapshot = save(node)
-    operate(node, "operator", "rotate-keys")
+    command_output(node, "operator", "rotate-keys")
     between = session(node)
     now = time.time()
-    operate(node, "operator", "rotate-keys")
+    command_output(node, "operator", "rotate-keys")
 
     assert is_accepted(node, longest) and is_accepted(node, between)
     assert is_accepted(node, snapshot.root_session(now, now + HOUR))
@@ -187,10 +189,10 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
     try:
         leader, (watcher, down) = cluster.start().leader_and_others()
         old = session(leader)
-        unused = operate(leader, "cluster", "token", "create").strip()
+        unused = command_output(leader, "cluster", "token", "create").strip()
         assert all(is_accepted(node, old) for node in cluster.nodes)
         down.kill()
-        operate(watcher, "operator", "rotate-keys", "--end-sessions", "--no-wait")
+        command_output(watcher, "operator", "rotate-keys", "--end-sessions", "--no-wait")
         down.start(same_port=True)
         wait_for(
             lambda: read_status(watcher.data)["keys"]["phase"] == "idle",
@@ -210,14 +212,14 @@ def test_ended_sessions_are_rejected_by_restarted_and_new_nodes(tmp_path):
 
         for _ in range(64):
             leader.client().create_secret(Name=new_token())
-        wait_for(lambda: has_one_state(read_status(leader.data)), START_SECONDS, "one state", every=0.2)
+        wait_for(lambda: state_hashes_match(read_status(leader.data)), START_SECONDS, "one state", every=0.2)
     finally:
         cluster.end()
 
 
 def test_the_session_key_stays_until_the_upgrade_is_finished(make_node, last_release):
     node = make_node(binary=last_release)
-    operate(node, "cluster", "upgrade", "--hold")
+    command_output(node, "cluster", "upgrade", "--hold")
     before = session(node.start())
     node.stop()
     node.binary = executable()
@@ -249,7 +251,7 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert receive(original, functions["claimed"], receipt=receipt)
     value = new_value()
     for _ in STEPS:
-        Turn(original, functions["scheduled"]).work(value).end()
+        Invocation(original, functions["scheduled"]).perform_step(value).end()
     snapshot = save(original)
     copy = snapshot.restore(None, "--ops-listen", "127.0.0.1:0").start()
     restored = rotation(copy, "scheduled")
@@ -268,24 +270,26 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert not receive(copy, functions["waiting"]) and not receive(copy, functions["claimed"], receipt=receipt)
     with refusal("ResourceConflictException", status=409):
         copy.client(service="lambda").invoke(FunctionName=functions["waiting"], InvocationType="Event")
-    assert b"conclave rotation resume" in ask(copy, "TestRotation", SecretId="scheduled").body
+    assert b"conclave rotation resume" in raw_call(copy, "TestRotation", SecretId="scheduled").body
     for result in (
         command(copy, "rotation", "list"),
         command(copy, "rotation", "show", "waiting"),
         run(copy, "cluster", "status"),
     ):
         assert result.returncode == 0 and "conclave rotation resume" in result.stdout
-    assert json.loads(ask(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
+    assert (
+        json.loads(raw_call(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
+    )
     assert audit.metrics(copy)["conclave_rotations_paused"] == 1
 
     copy.kill()
-    operate(copy.start(same_port=True), "cluster", "upgrade", "--activate")
+    command_output(copy.start(same_port=True), "cluster", "upgrade", "--activate")
     assert not receive(copy, functions["waiting"])
     finding = wait_for_finding(copy, "rotation-paused")
     for _ in ("once", "and again"):
-        follow(finding)
+        run_advice(finding)
     wait_for_no_finding(copy, "rotation-paused")
     for name in ("waiting", "scheduled"):
-        assert Turn(copy, functions[name]).event["Step"] == "createSecret"
+        assert Invocation(copy, functions[name]).event["Step"] == "createSecret"
     assert "cluster_paused" not in json.loads(command(copy, "rotation", "show", "waiting", "--format", "json").stdout)
     assert audit.metrics(copy)["conclave_rotations_paused"] == 0

@@ -9,9 +9,18 @@ from contextlib import ExitStack
 
 import pytest
 
-from support.database_program import SET, SET_ALREADY, WORKS, ask, assert_fails, next_login, rotate, without_notes
-from support.databases import Database, Login, MariaDB, MySQL, servers, serving
-from support.debian import unpacked
+from support.database_program import (
+    SET,
+    SET_ALREADY,
+    WORKS,
+    assert_fails,
+    invoke_action,
+    next_login,
+    rotate,
+    without_notes,
+)
+from support.databases import Database, Login, MariaDB, MySQL, running_database, servers
+from support.debian import unpack_packages
 from support.marks import LONG
 from support.node import new_value
 
@@ -30,7 +39,7 @@ class MariaDBWithPlugins(MariaDB):
     """
 
     def server(self, tls: bool) -> list:
-        plugins = unpacked("mariadb-server") / "usr/lib/mysql/plugin"
+        plugins = unpack_packages("mariadb-server") / "usr/lib/mysql/plugin"
         return [
             *super().server(tls),
             f"--plugin-dir={plugins}",
@@ -40,18 +49,20 @@ class MariaDBWithPlugins(MariaDB):
 
 
 @pytest.fixture(scope="module")
-def started() -> Iterator[dict]:
+def started_servers() -> Iterator[dict]:
     with ExitStack() as stack:
         yield {"stack": stack}
 
 
 @pytest.fixture
-def database(request: pytest.FixtureRequest, started: dict) -> Database:
+def database(request: pytest.FixtureRequest, started_servers: dict) -> Database:
     """Starts each server only once, regardless of test order."""
-    if request.param not in started:
-        server = started[request.param] = started["stack"].enter_context(serving(request.param))
+    if request.param not in started_servers:
+        server = started_servers[request.param] = started_servers["stack"].enter_context(
+            running_database(request.param)
+        )
         server.sql("GRANT UPDATE ON mysql.* TO keeper")
-    return started[request.param]
+    return started_servers[request.param]
 
 
 def new_role(database: Database) -> str:
@@ -173,7 +184,7 @@ def test_grant_on_a_missing_table_is_copied_if_the_user_may_create_it(
     ):
         database.sql(change)
         wanted = definition(database, current)
-        output = ask(database, "check", PAIR, current)
+        output = invoke_action(database, "check", PAIR, current)
         assert "no longer exists" not in output and "the value that" not in output
         current = rotate(database, PAIR, current)
         assert definition(database, current) == wanted
@@ -185,7 +196,7 @@ def test_same_user_name_on_several_hosts_is_refused_or_reported(database: Databa
     user = current["username"]
     database.sql(f"CREATE USER {user}@'10.%' IDENTIFIED BY '{current['password']}'")
     assert_fails(database, PAIR, current, f"'{user}'@'10.%' would not get the new password")
-    assert "it is unknown whether an old password survives" in ask(database, "check", "single", current)
+    assert "it is unknown whether an old password survives" in invoke_action(database, "check", "single", current)
     database.sql(f"GRANT SELECT (user, host, authentication_string) ON mysql.user TO {user}")
     if database.engine == "mysql":
         database.sql(f"GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO {user}")
@@ -194,14 +205,14 @@ def test_same_user_name_on_several_hosts_is_refused_or_reported(database: Databa
         database.sql(f"ALTER USER {user}@'10.%' IDENTIFIED BY 'another'")
     current = rotate(database, "single", current, f"the password of '{user}'@'10.%' is not changed")
     database.sql(f"DROP USER {user}@'10.%'")
-    assert "Note" not in ask(database, "check", "single", current)
+    assert "Note" not in invoke_action(database, "check", "single", current)
 
 
 @ON_BOTH
 def test_an_expired_password_is_replaced(database: Database) -> None:
     first = database.new_user()
     database.sql(f"ALTER USER {first['username']} PASSWORD EXPIRE")
-    assert "has expired" in ask(database, "check", "single", first) and "has expired" in ask(
+    assert "has expired" in invoke_action(database, "check", "single", first) and "has expired" in invoke_action(
         database, "check", PAIR, first
     )
     current = rotate(database, "single", first)
@@ -222,9 +233,9 @@ def test_retry_is_refused_if_another_account_shares_the_expired_password(databas
         f"ALTER USER {user} PASSWORD EXPIRE",
     )
     for action in ("set", "set", "check"):
-        assert f"would keep working for '{user}'@'10.%'" in ask(database, action, "single", current, pending)
+        assert f"would keep working for '{user}'@'10.%'" in invoke_action(database, action, "single", current, pending)
     database.sql(f"DROP USER {user}@'10.%'")
-    assert ask(database, "set", "single", current, pending) == SET_ALREADY
+    assert invoke_action(database, "set", "single", current, pending) == SET_ALREADY
 
 
 @ON_BOTH
@@ -233,11 +244,11 @@ def test_expired_new_password_fails_the_test_step_until_set_again(database: Data
     current = database.new_user()
     pending = rotate(database, users, current)
     database.sql(f"ALTER USER {pending['username']} PASSWORD EXPIRE")
-    assert ask(database, "test", users, current, pending).startswith(
+    assert invoke_action(database, "test", users, current, pending).startswith(
         "Login failed: the password of AWSPENDING has expired"
     )
-    assert without_notes(ask(database, "set", users, current, pending)) == SET
-    assert ask(database, "test", users, current, pending) == WORKS and database.accepts(pending)
+    assert without_notes(invoke_action(database, "set", users, current, pending)) == SET
+    assert invoke_action(database, "test", users, current, pending) == WORKS and database.accepts(pending)
 
 
 @ON_BOTH
@@ -262,7 +273,7 @@ def test_password_plugin_change_is_reported(database: Database) -> None:
     database.sql(f"ALTER USER {first['username']} IDENTIFIED WITH sha256_password BY '{first['password']}'")
     renewed = rotate(database, PAIR, current, f"the value that '{current['username']}' has for the password plugin")
     assert definition(database, renewed) == definition(database, current)
-    assert "Note" not in ask(database, "check", PAIR, renewed)
+    assert "Note" not in invoke_action(database, "check", PAIR, renewed)
 
 
 def assert_all_old_passwords_stop_working(database: Database, methods: str) -> None:
@@ -271,10 +282,12 @@ def assert_all_old_passwords_stop_working(database: Database, methods: str) -> N
     wanted = definition(database, first)
     assert_fails(database, "single", first, "may change only the first")
     current = rotate(database, PAIR, rotate(database, PAIR, first))
-    assert definition(database, current) == wanted and ask(database, "test", "single", first).startswith("Login failed")
+    assert definition(database, current) == wanted and invoke_action(database, "test", "single", first).startswith(
+        "Login failed"
+    )
     database.sql(f"GRANT CREATE USER ON *.* TO {first['username']}")
     rotate(database, "single", current)
-    assert ask(database, "test", "single", current).startswith("Login failed")
+    assert invoke_action(database, "test", "single", current).startswith("Login failed")
 
 
 @ON_MARIADB
@@ -284,10 +297,12 @@ def test_rotation_replaces_every_password_of_an_account(database: Database) -> N
 
 @pytest.mark.real
 def test_rotation_works_with_mariadb_auth_plugins() -> None:
-    with serving(MariaDBWithPlugins) as database:
+    with running_database(MariaDBWithPlugins) as database:
         current = database.new_user()
-        pending = next_login(rotate(database, PAIR, current), PAIR).but(username=f"{current['username']}_clone")
-        assert [ask(database, "set", PAIR, current, pending) for _ in range(2)] == [SET, SET], (
+        pending = next_login(rotate(database, PAIR, current), PAIR).with_changes(
+            username=f"{current['username']}_clone"
+        )
+        assert [invoke_action(database, "set", PAIR, current, pending) for _ in range(2)] == [SET, SET], (
             "a retry, where reuse is forbidden"
         )
         database.sql("UNINSTALL PLUGIN password_reuse_check")
@@ -297,7 +312,7 @@ def test_rotation_works_with_mariadb_auth_plugins() -> None:
         current = rotate(database, "single", current)
         database.sql(f"ALTER USER {current['username']} PASSWORD EXPIRE")
         rotate(database, "single", current)
-        assert ask(database, "test", "single", current).startswith("Login failed")
+        assert invoke_action(database, "test", "single", current).startswith("Login failed")
 
 
 @ON_MARIADB
@@ -316,7 +331,7 @@ def test_passwordless_auth_method_is_kept(database: Database, methods: str) -> N
 @ON_MYSQL
 def test_retained_password_is_discarded_or_reported(database: Database) -> None:
     def retaining(login: Login) -> Login:
-        renewed = login.but(password=new_value())
+        renewed = login.with_changes(password=new_value())
         database.sql(f"ALTER USER {login['username']} IDENTIFIED BY '{renewed['password']}' RETAIN CURRENT PASSWORD")
         return renewed
 
@@ -344,12 +359,12 @@ def test_a_failing_rotation_locks_nobody_out(database: Database) -> None:
     database.sql(f"ALTER USER {first['username']} PASSWORD HISTORY 3 FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1")
     current = rotate(database, PAIR, first)
     pending = next_login(current, PAIR)
-    wrong_admin = database.administrator.but(password=new_value())
-    assert ask(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith(
+    wrong_admin = database.administrator.with_changes(password=new_value())
+    assert invoke_action(database, "set", PAIR, current, pending, administrator=wrong_admin).startswith(
         "Login failed: the administrator"
     )
     assert database.accepts(first)
-    assert [without_notes(ask(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], (
+    assert [without_notes(invoke_action(database, "set", PAIR, current, pending)) for _ in range(2)] == [SET, SET], (
         "a retry, where reuse is forbidden"
     )
     assert database.accepts(pending)

@@ -10,9 +10,9 @@ from contextlib import contextmanager
 import pytest
 
 from harness.network import free_ports
-from support.database_program import CHECKED, SET, ask, assert_fails, next_login, rotate
-from support.databases import AS_USER, Database, Login, PostgreSQL, PostgreSQL18, servers, serving
-from support.debian import unpacked
+from support.database_program import CHECKED, SET, assert_fails, invoke_action, next_login, rotate
+from support.databases import AS_USER, Database, Login, PostgreSQL, PostgreSQL18, running_database, servers
+from support.debian import unpack_packages
 from support.marks import LONG
 from support.waiting import wait_for
 
@@ -24,7 +24,7 @@ PAIR = "alternating"
 
 @pytest.fixture(scope="module", params=servers(PostgreSQL, PostgreSQL18))
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
-    with serving(request.param) as started:
+    with running_database(request.param) as started:
         yield started
 
 
@@ -35,7 +35,7 @@ def superuser(database: Database) -> Login:
     return login
 
 
-def behaviour(database: Database, login: Login) -> list:
+def session_settings(database: Database, login: Login) -> list:
     """Returns the effective settings and privileges of a session of this user."""
     return database.sql(
         """SELECT current_user::text, current_schemas(false)::text, current_setting('search_path'), current_setting('work_mem'),
@@ -79,14 +79,15 @@ def test_changes_to_the_current_user_are_copied_to_the_other(
     current = database.new_user()
     for _ in range(turns_before):
         current = rotate(database, PAIR, current, administrator=superuser)
-    plain = behaviour(database, current)
+    plain = session_settings(database, current)
     database.sql(*(change.format(current["username"]) for change in CHANGES))
     for _ in range(2):
         previous = current
         current = rotate(database, PAIR, current, "VALID UNTIL", administrator=superuser)
-        assert behaviour(database, current) == behaviour(database, previous)
+        assert session_settings(database, current) == session_settings(database, previous)
     assert (
-        behaviour(database, current)[0][-3:] == (True, True, True) and behaviour(database, current)[0][3] != plain[0][3]
+        session_settings(database, current)[0][-3:] == (True, True, True)
+        and session_settings(database, current)[0][3] != plain[0][3]
     )
 
 
@@ -107,7 +108,7 @@ def test_both_users_start_in_the_originals_default_role(database: Database) -> N
 def test_settings_removed_from_the_original_are_removed_from_the_clone(database: Database) -> None:
     first = database.new_user()
     user = first["username"]
-    plain = behaviour(database, first)
+    plain = session_settings(database, first)
     database.sql(
         f"ALTER ROLE {user} CONNECTION LIMIT 3 VALID UNTIL '2999-01-01'",
         f"ALTER ROLE {user} IN DATABASE shop SET work_mem = '7MB'",
@@ -116,7 +117,7 @@ def test_settings_removed_from_the_original_are_removed_from_the_clone(database:
     database.sql(
         f"ALTER ROLE {user} CONNECTION LIMIT -1 VALID UNTIL 'infinity'", f"ALTER ROLE {user} IN DATABASE shop RESET ALL"
     )
-    assert behaviour(database, rotate(database, PAIR, current, "removes from")) == plain
+    assert session_settings(database, rotate(database, PAIR, current, "removes from")) == plain
 
 
 def test_original_never_loses_settings_to_match_the_clone(database: Database) -> None:
@@ -137,13 +138,13 @@ def test_clone_from_an_earlier_release_gets_the_missing_settings(database: Datab
         "ALTER ROLE {clone} SET role = {app}",
         "ALTER ROLE {app} SET work_mem = '7MB'",
     )
-    wanted = behaviour(database, first)
+    wanted = session_settings(database, first)
     pending = next_login(current, PAIR)
-    assert ask(database, "check", PAIR, current).startswith(
+    assert invoke_action(database, "check", PAIR, current).startswith(
         f"The two users differ: only '{first['username']}' has the setting work_mem"
     )
-    assert "the next rotation copies that" in ask(database, "set", PAIR, current, pending)
-    assert behaviour(database, pending) == behaviour(database, rotate(database, PAIR, pending)) == wanted
+    assert "the next rotation copies that" in invoke_action(database, "set", PAIR, current, pending)
+    assert session_settings(database, pending) == session_settings(database, rotate(database, PAIR, pending)) == wanted
 
 
 @pytest.mark.parametrize(
@@ -153,7 +154,7 @@ def test_existing_clone_is_aligned_with_the_original(database: Database, superus
     current = database.new_user()
     clone = clone_of(database, current, *made)["username"]
     rotated = rotate(database, PAIR, current, administrator=superuser)
-    assert database.accepts(rotated) and behaviour(database, rotated) == behaviour(database, current)
+    assert database.accepts(rotated) and session_settings(database, rotated) == session_settings(database, current)
     assert database.sql(f"SELECT pg_has_role('{clone}', 'pg_monitor', 'MEMBER')") == [(False,)]
 
 
@@ -194,7 +195,7 @@ def test_pg_hba_line_for_only_one_of_the_users_is_reported(database: Database, s
             database, PAIR, current, f"names only one of '{user}' and '{user}_clone' in line 1", administrator=superuser
         )
         rules.write_text(f"host all {user} 10.0.0.0/8 md5\nhost all {user}_clone 10.0.0.0/8 md5\n{before}")
-        assert "Note" not in ask(database, "check", PAIR, current, administrator=superuser)
+        assert "Note" not in invoke_action(database, "check", PAIR, current, administrator=superuser)
     finally:
         rules.write_text(before)
 
@@ -211,7 +212,7 @@ def test_missing_admin_option_is_reported(database: Database) -> None:
 
 def test_single_user_rotation_reports_valid_until(database: Database) -> None:
     current = database.new_user()
-    assert "Note" not in ask(database, "check", "single", current)
+    assert "Note" not in invoke_action(database, "check", "single", current)
     database.sql(f"ALTER ROLE {current['username']} VALID UNTIL '2999-01-01 00:00+00'")
     rotate(database, "single", current, "works after 2999-01-01 00:00:00+00 (VALID UNTIL)")
 
@@ -230,7 +231,7 @@ def test_scram_is_written_unless_the_secret_asks_for_md5(database: Database) -> 
     database.sql(f"ALTER ROLE {current['username']} SET password_encryption = md5")
     current = rotate(database, "single", current, "the server prefers MD5")
     assert database.accepts(current)
-    rotate(database, "single", current.but(dbname="dev", password_encryption="md5"))
+    rotate(database, "single", current.with_changes(dbname="dev", password_encryption="md5"))
     assert database.sql(f"SELECT left(rolpassword, 3) FROM pg_authid WHERE rolname = '{current['username']}'") == [
         ("md5",)
     ]
@@ -241,7 +242,7 @@ def pgbouncer(database: Database, superuser: Login, listed: Login) -> Iterator[i
     """Runs a PgBouncer whose auth_file has the passwords of `superuser` and `listed`. It looks up other users in the
     database.
     """
-    root = unpacked("pgbouncer", "libc-ares2", "libevent-2.1-7")
+    root = unpack_packages("pgbouncer", "libc-ares2", "libevent-2.1-7")
     (port,) = free_ports(1)
     users = database.folder / "users.txt"
     settings = database.folder / "pgbouncer.ini"
@@ -272,10 +273,10 @@ def test_a_pooler_with_its_own_passwords_does_not_lock_the_user_out(database: Da
     listed = database.new_user()
     looked_up = database.new_user()
     with pgbouncer(database, superuser, listed) as port:
-        listed = listed.but(port=port, ssl=False)
-        looked_up = looked_up.but(port=port, ssl=False)
-        output = ask(database, "check", "single", listed)
+        listed = listed.with_changes(port=port, ssl=False)
+        looked_up = looked_up.with_changes(port=port, ssl=False)
+        output = invoke_action(database, "check", "single", listed)
         assert output.startswith(CHECKED) and "a pooler answers" in output
-        output = ask(database, "set", "single", listed, next_login(listed, "single"))
+        output = invoke_action(database, "set", "single", listed, next_login(listed, "single"))
         assert not output.startswith(SET) and "the old one is set again" in output and database.accepts(listed)
         assert database.accepts(rotate(database, "single", looked_up)) and not database.accepts(looked_up)

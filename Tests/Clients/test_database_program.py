@@ -10,8 +10,17 @@ from pathlib import Path
 import pytest
 
 from support.certificates import Authority
-from support.database_program import SET, SET_ALREADY, WORKS, ask, next_login, rotate, run_program, without_notes
-from support.databases import SERVERS, Database, serving
+from support.database_program import (
+    SET,
+    SET_ALREADY,
+    WORKS,
+    invoke_action,
+    next_login,
+    rotate,
+    run_program,
+    without_notes,
+)
+from support.databases import SERVERS, Database, running_database
 from support.marks import LONG
 from support.node import new_value
 from support.relay import relay
@@ -23,7 +32,7 @@ BOTH_STRATEGIES = pytest.mark.parametrize("users", ["single", "alternating"])
 
 @pytest.fixture(scope="module", params=SERVERS)
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
-    with serving(request.param) as started:
+    with running_database(request.param) as started:
         yield started
 
 
@@ -32,8 +41,10 @@ def test_steps_are_idempotent_and_log_no_password(database: Database, users: str
     current = database.new_user()
     for _ in range(3):
         pending = next_login(current, users)
-        assert ask(database, "test", users, current, pending).startswith("Login failed: AWSPENDING")
-        results = [without_notes(ask(database, action, users, current, pending)) for action in ("set", "set", "test")]
+        assert invoke_action(database, "test", users, current, pending).startswith("Login failed: AWSPENDING")
+        results = [
+            without_notes(invoke_action(database, action, users, current, pending)) for action in ("set", "set", "test")
+        ]
         assert results == [SET, SET_ALREADY if users == "single" else SET, WORKS]
         assert database.accepts(pending) and database.accepts(current) == (users == "alternating")
         assert not database.has_logged(pending)
@@ -45,20 +56,24 @@ def test_special_characters_in_names_and_passwords_are_escaped(database: Databas
     current = database.new_user("É'\"`\\ TO @;--")
     for _ in range(2):
         pending = next_login(current, users, "'\"`\\'); -- %s $$ é€\\")
-        assert ask(database, "check", users, current).startswith("Network: ")
-        assert without_notes(ask(database, "set", users, current, pending)) == SET
+        assert invoke_action(database, "check", users, current).startswith("Network: ")
+        assert without_notes(invoke_action(database, "set", users, current, pending)) == SET
         assert database.accepts(pending)
         current = pending
-    assert ask(database, "check", "single", current.but(dbname="dbname=shop")).startswith("Login failed")
+    assert invoke_action(database, "check", "single", current.with_changes(dbname="dbname=shop")).startswith(
+        "Login failed"
+    )
 
 
 def test_previous_password_is_used_if_the_current_one_was_never_set(database: Database) -> None:
     previous = database.new_user()
     current = next_login(previous, "single")
     pending = next_login(previous, "single")
-    for useless in (None, "no object", database.new_user(), previous.but(host="localhost")):
-        assert ask(database, "set", "single", current, pending, previous=useless).startswith("Login failed: AWSCURRENT")
-    assert without_notes(ask(database, "set", "single", current, pending, previous=previous)) == SET
+    for useless in (None, "no object", database.new_user(), previous.with_changes(host="localhost")):
+        assert invoke_action(database, "set", "single", current, pending, previous=useless).startswith(
+            "Login failed: AWSCURRENT"
+        )
+    assert without_notes(invoke_action(database, "set", "single", current, pending, previous=previous)) == SET
     assert database.accepts(pending)
 
 
@@ -68,9 +83,9 @@ def test_no_other_user_or_server_is_touched(database: Database, users: str) -> N
     other = database.new_user()
     pending = next_login(current, users)
     for action in ("set", "test"):
-        assert "another user" in ask(database, action, users, current, other)
-        assert "another host" in ask(database, action, users, current, pending.but(host="localhost"))
-    assert ask(database, "set", users, current.but(password=new_value()), pending).startswith(
+        assert "another user" in invoke_action(database, action, users, current, other)
+        assert "another host" in invoke_action(database, action, users, current, pending.with_changes(host="localhost"))
+    assert invoke_action(database, "set", users, current.with_changes(password=new_value()), pending).startswith(
         "Login failed: AWSCURRENT"
     )
     assert database.accepts(current) and database.accepts(other) and not database.accepts(pending)
@@ -83,12 +98,12 @@ def test_administrator_must_be_a_third_user_on_the_same_server(database: Databas
     with relay(database.port) as port:
         cases = [
             (None, "is missing"),
-            (keeper.but(host=None), 'no "host"'),
-            (keeper.but(port=port), "another host"),
+            (keeper.with_changes(host=None), 'no "host"'),
+            (keeper.with_changes(port=port), "another host"),
             (pending, "one of the two"),
         ]
         for administrator, words in cases:
-            assert words in ask(database, "set", "alternating", current, pending, administrator=administrator)
+            assert words in invoke_action(database, "set", "alternating", current, pending, administrator=administrator)
 
 
 def test_check_changes_nothing_and_reports_what_failed(database: Database) -> None:
@@ -96,50 +111,60 @@ def test_check_changes_nothing_and_reports_what_failed(database: Database) -> No
     table = "pg_authid ORDER BY 1" if database.kind == "postgresql" else "mysql.user ORDER BY 1, 2"
     before = database.sql(f"SELECT * FROM {table}")
     for users in ("single", "alternating"):
-        assert "Connection: TLS, verified. Login: AWSCURRENT works. Rights: " in ask(database, "check", users, current)
+        assert "Connection: TLS, verified. Login: AWSCURRENT works. Rights: " in invoke_action(
+            database, "check", users, current
+        )
     assert database.sql(f"SELECT * FROM {table}") == before
     with relay(database.port, lambda: True) as port:
         for ssl in (True, False):
-            assert ask(database, "check", "single", current.but(port=port, ssl=ssl)).startswith("Connection failed")
-    assert ask(database, "check", "single", current.but(password=new_value())).startswith("Login failed: AWSCURRENT")
-    wrong_admin = database.administrator.but(password=new_value())
-    assert ask(database, "check", "alternating", current, administrator=wrong_admin).startswith(
+            assert invoke_action(database, "check", "single", current.with_changes(port=port, ssl=ssl)).startswith(
+                "Connection failed"
+            )
+    assert invoke_action(database, "check", "single", current.with_changes(password=new_value())).startswith(
+        "Login failed: AWSCURRENT"
+    )
+    wrong_admin = database.administrator.with_changes(password=new_value())
+    assert invoke_action(database, "check", "alternating", current, administrator=wrong_admin).startswith(
         "Login failed: the administrator"
     )
-    assert ask(database, "check", "alternating", current, administrator=database.new_user()).startswith("Rights failed")
+    assert invoke_action(database, "check", "alternating", current, administrator=database.new_user()).startswith(
+        "Rights failed"
+    )
 
 
 def test_tls_is_verified_and_not_dropped_when_the_secret_requires_it(database: Database, tmp_path: Path) -> None:
     current = database.new_user()
-    assert "TLS, verified" in ask(
-        database, "check", "single", current.but(ssl=None, host="localhost", port=str(database.port))
+    assert "TLS, verified" in invoke_action(
+        database, "check", "single", current.with_changes(ssl=None, host="localhost", port=str(database.port))
     )
-    assert "not encrypted" in ask(database, "check", "single", current.but(ssl="False"))
-    output = ask(database, "check", "single", current, trust=Authority(tmp_path).file)
+    assert "not encrypted" in invoke_action(database, "check", "single", current.with_changes(ssl="False"))
+    output = invoke_action(database, "check", "single", current, trust=Authority(tmp_path).file)
     assert output.startswith("Connection failed") and "--trust-file" in output
     with relay(database.port, host="127.0.0.2") as port:
-        assert ask(database, "check", "single", current.but(host="127.0.0.2", port=port)).startswith(
+        assert invoke_action(database, "check", "single", current.with_changes(host="127.0.0.2", port=port)).startswith(
             "Connection failed"
         ), "not the certificate's"
-    with database.down():
-        output = ask(database, "check", "single", current)
+    with database.stopped():
+        output = invoke_action(database, "check", "single", current)
         assert output.startswith("Network failed") and (
             database.kind != "postgresql" or "Connection refused. Is the server running" in output
         )
         database.start(tls=False)
-        assert ask(database, "check", "single", current).startswith("Connection failed")
-        assert "not encrypted" in ask(database, "check", "single", current.but(ssl=None))
+        assert invoke_action(database, "check", "single", current).startswith("Connection failed")
+        assert "not encrypted" in invoke_action(database, "check", "single", current.with_changes(ssl=None))
         # "127.1" reaches the same server, but the program does not recognize it as a loopback address.
-        assert ask(database, "check", "single", current.but(ssl=None, host="127.1")).startswith("Connection failed")
+        assert invoke_action(database, "check", "single", current.with_changes(ssl=None, host="127.1")).startswith(
+            "Connection failed"
+        )
 
 
 def test_check_handles_a_half_finished_rotation(database: Database) -> None:
     current = database.new_user()
     pending = next_login(current, "single")
-    assert "Login: AWSCURRENT works" in ask(database, "check", "single", current, pending)
+    assert "Login: AWSCURRENT works" in invoke_action(database, "check", "single", current, pending)
     assert database.accepts(current)
     database.set_password(pending)
-    output = ask(database, "check", "single", current, pending)
+    output = invoke_action(database, "check", "single", current, pending)
     assert "Login: AWSPENDING works" in output and "retry the rotation" in output
     assert database.accepts(pending)
 
@@ -154,12 +179,12 @@ def test_logins_known_to_fail_are_not_attempted(database: Database) -> None:
         current = rotate(database, users, current)
     assert failed_logins() == before
     # The same password under three labels is tried only once.
-    wrong = current.but(password=new_value())
-    assert ask(database, "set", "single", wrong, wrong, previous=wrong).startswith("Login failed")
+    wrong = current.with_changes(password=new_value())
+    assert invoke_action(database, "set", "single", wrong, wrong, previous=wrong).startswith("Login failed")
     assert failed_logins() == before + 1
     # Here the server rejects the database name, not the password.
-    assert ask(
-        database, "set", "single", current.but(dbname="none"), next_login(current, "single"), previous=wrong
+    assert invoke_action(
+        database, "set", "single", current.with_changes(dbname="none"), next_login(current, "single"), previous=wrong
     ).startswith("Login failed")
     assert database.accepts(current)
 
@@ -177,17 +202,17 @@ def assert_both_users_own_new_tables(database: Database) -> None:
     current = database.new_user()
     pending = next_login(current, "alternating")
     database.sql(f"GRANT CREATE ON SCHEMA public TO {current['username']}")
-    assert without_notes(ask(database, "set", "alternating", current, pending)) == SET
+    assert without_notes(invoke_action(database, "set", "alternating", current, pending)) == SET
     database.sql("CREATE TABLE made_by_the_clone ()", login=pending)
     database.sql("DROP TABLE made_by_the_clone", login=current)
-    assert without_notes(ask(database, "set", "single", pending, next_login(pending, "single"))) == SET
+    assert without_notes(invoke_action(database, "set", "single", pending, next_login(pending, "single"))) == SET
 
 
 def assert_long_names_and_trust_logins_are_refused(database: Database) -> None:
-    assert "63 bytes" in ask(database, "check", "alternating", database.new_user("x" * 54))
+    assert "63 bytes" in invoke_action(database, "check", "alternating", database.new_user("x" * 54))
     trusted = database.login("trusted")
     database.add(trusted)
-    assert "without a password" in ask(database, "set", "single", trusted, next_login(trusted, "single"))
+    assert "without a password" in invoke_action(database, "set", "single", trusted, next_login(trusted, "single"))
 
 
 def assert_partial_clone_is_completed(database: Database) -> None:
@@ -207,9 +232,9 @@ def assert_partial_clone_is_completed(database: Database) -> None:
         "GRANT UPDATE ON mysql.* TO keeper",
     )
     for action in ("check", "set"):
-        assert ask(database, action, "alternating", current, pending).startswith("Rights failed")
+        assert invoke_action(database, action, "alternating", current, pending).startswith("Rights failed")
     database.sql("GRANT INSERT ON `to TO be`.* TO keeper WITH GRANT OPTION")
-    assert without_notes(ask(database, "set", "alternating", current, pending)) == SET
+    assert without_notes(invoke_action(database, "set", "alternating", current, pending)) == SET
 
     def grants(name: str) -> set:
         return {
@@ -228,7 +253,7 @@ def assert_partial_clone_is_completed(database: Database) -> None:
 def assert_replica_is_refused(database: Database) -> None:
     current = database.new_user()
     database.sql("SET GLOBAL read_only = 1")
-    output = ask(database, "check", "single", current)
+    output = invoke_action(database, "check", "single", current)
     database.sql("SET GLOBAL read_only = 0")
     assert "read-only" in output
 
@@ -247,7 +272,7 @@ def test_invalid_secret_field_is_named_in_the_error(database: Database) -> None:
     }
     for key, values in wrong.items():
         for value in values:
-            output = ask(database, "check", "single", current.but(**{key: value}))
+            output = invoke_action(database, "check", "single", current.with_changes(**{key: value}))
             assert output.startswith("The secret cannot be rotated") and f'"{key}"' in output
 
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from support.database_program import ask, assert_fails, next_login, rotate
-from support.databases import ERRORS, Database, Login, PostgreSQL, servers, serving
+from support.database_program import assert_fails, invoke_action, next_login, rotate
+from support.databases import ERRORS, Database, Login, PostgreSQL, running_database, servers
 from support.marks import LONG
 
 pytestmark = [pytest.mark.about("rotation", "runner"), LONG]
@@ -20,25 +20,27 @@ PAIR = "alternating"
 
 @pytest.fixture(scope="module", params=servers(PostgreSQL))
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
-    with serving(request.param) as started:
-        started.administrator = started.administrator.but(engine="redshift", dbname=None)
+    with running_database(request.param) as started:
+        started.administrator = started.administrator.with_changes(engine="redshift", dbname=None)
         started.sql("ALTER ROLE keeper SUPERUSER")
         yield started
 
 
 def new_user(database: Database) -> Login:
-    return database.new_user().but(engine="redshift", dbname=None)
+    return database.new_user().with_changes(engine="redshift", dbname=None)
 
 
-def in_dev(database: Database, *statements: str) -> list:
+def run_as_administrator(database: Database, *statements: str) -> list:
     return database.sql(*statements, login=database.administrator)
 
 
 def test_the_port_is_5439_unless_the_secret_names_one(database: Database) -> None:
     """The two secrets are compared before any connection is opened."""
-    current = new_user(database).but(port=None)
+    current = new_user(database).with_changes(port=None)
     for port, words in ((5439, "another user"), (5432, "another host or port")):
-        assert words in ask(database, "test", "single", current, current.but(port=port, username="somebody"))
+        assert words in invoke_action(
+            database, "test", "single", current, current.with_changes(port=port, username="somebody")
+        )
 
 
 def test_single_user_gets_an_md5_hash_and_defaults_to_database_dev(database: Database) -> None:
@@ -65,9 +67,9 @@ def test_alternating_users_get_the_same_privileges_and_settings(database: Databa
             login=login,
         )
 
-    current = database.new_user(' "=/,').but(engine="redshift", dbname=None)
+    current = database.new_user(' "=/,').with_changes(engine="redshift", dbname=None)
     user = '"' + current["username"].replace('"', '""') + '"'
-    in_dev(
+    run_as_administrator(
         database,
         'CREATE SCHEMA "s, 1"',
         'SET search_path = "s, 1"',
@@ -94,21 +96,21 @@ def test_alternating_users_get_the_same_privileges_and_settings(database: Databa
         wanted = behaviour(current)
         current = rotate(database, PAIR, current, "are not copied")
         assert behaviour(current) == wanted and not database.has_logged(current)
-        in_dev(database, change.replace("{}", '"' + current["username"].replace('"', '""') + '"'))
+        run_as_administrator(database, change.replace("{}", '"' + current["username"].replace('"', '""') + '"'))
 
 
 @pytest.mark.parametrize("catalog", ["pg_proc", "pg_proc_info"])
 def test_execute_privilege_on_a_procedure_is_copied(database: Database, catalog: str) -> None:
     current = new_user(database)
     name = f"load_{current['username']}"
-    in_dev(
+    run_as_administrator(
         database,
         f"CREATE PROCEDURE {name}(int) AS 'SELECT 1' LANGUAGE sql",
         f"REVOKE ALL ON PROCEDURE {name} FROM PUBLIC",
         f"GRANT EXECUTE ON PROCEDURE {name} TO {current['username']}",
     )
     if catalog == "pg_proc_info":
-        in_dev(
+        run_as_administrator(
             database,
             "SET allow_system_table_mods = on",
             "CREATE VIEW pg_catalog.pg_proc_info AS SELECT proname, pronamespace, proowner, "
@@ -123,17 +125,23 @@ def test_engine_must_be_redshift_in_both_secrets_or_neither(database: Database) 
     current = new_user(database)
     keeper = database.administrator
     assert_fails(
-        database, PAIR, current, '"engine" must be redshift in both', administrator=keeper.but(engine="postgres")
+        database,
+        PAIR,
+        current,
+        '"engine" must be redshift in both',
+        administrator=keeper.with_changes(engine="postgres"),
     )
-    assert_fails(database, PAIR, current.but(engine="postgres", dbname="shop"), '"engine" must be redshift in both')
+    assert_fails(
+        database, PAIR, current.with_changes(engine="postgres", dbname="shop"), '"engine" must be redshift in both'
+    )
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
 
 
 def test_user_who_owns_tables_cannot_use_alternating_rotation(database: Database) -> None:
     current = new_user(database)
-    in_dev(database, "CREATE TABLE staging ()", f"ALTER TABLE staging OWNER TO {current['username']}")
+    run_as_administrator(database, "CREATE TABLE staging ()", f"ALTER TABLE staging OWNER TO {current['username']}")
     for action in ("check", "set"):
-        assert 'has the ownership of TABLE "public"."staging"' in ask(
+        assert 'has the ownership of TABLE "public"."staging"' in invoke_action(
             database, action, PAIR, current, next_login(current, PAIR)
         )
     assert not database.sql(f"SELECT 1 FROM pg_user WHERE usename = '{current['username']}_clone'")
@@ -142,8 +150,8 @@ def test_user_who_owns_tables_cannot_use_alternating_rotation(database: Database
 def test_limits_are_read_from_redshifts_views(database: Database) -> None:
     current = new_user(database)
     database.sql(f"ALTER USER {current['username']} CONNECTION LIMIT 30")
-    assert "cannot read svv_user_info" in ask(database, "check", PAIR, current)
-    in_dev(
+    assert "cannot read svv_user_info" in invoke_action(database, "check", PAIR, current)
+    run_as_administrator(
         database,
         "SET allow_system_table_mods = on",
         """CREATE VIEW pg_catalog.svv_user_info AS SELECT rolname::text AS user_name, 0 AS session_timeout, 'RESTRICTED' AS syslog_access,

@@ -20,13 +20,13 @@ from pathlib import Path
 import pytest
 from aws_secretsmanager_caching import SecretCache, SecretCacheConfig
 
-from support.databases import SERVERS, Database, Login, serving
-from support.findings import WATCHED, logged, wait_for_finding, wait_for_no_finding
-from support.functions import command, wait_for_event, zipped
+from support.databases import SERVERS, Database, Login, running_database
+from support.findings import WATCHED, finding_log_lines, wait_for_finding, wait_for_no_finding
+from support.functions import command, wait_for_event, zip_archive
 from support.marks import LONG
 from support.node import REPOSITORY, Node, executable, new_name, new_value
 from support.relay import relay
-from support.runner import running
+from support.runner import running_runner
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation", "runner")
@@ -48,7 +48,7 @@ TIMEOUT_SECONDS = 90
 
 @pytest.fixture(scope="module", params=SERVERS)
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
-    with serving(request.param) as started:
+    with running_database(request.param) as started:
         yield started
 
 
@@ -58,7 +58,7 @@ def conclave(database: Database, tmp_path_factory: pytest.TempPathFactory) -> It
     node = Node(tmp_path_factory.mktemp("rotation"), options=WATCHED)
     try:
         node.init()
-        with running(node.start(), node.directory, "--trust-file", database.authority.file):
+        with running_runner(node.start(), node.directory, "--trust-file", database.authority.file):
             yield node
     finally:
         node.end()
@@ -75,9 +75,9 @@ class Secret:
         self.name = new_name("db")
         port = port or database.port
         admin = self.client.create_secret(
-            Name=new_name(), SecretString=json.dumps(database.administrator.but(port=port))
+            Name=new_name(), SecretString=json.dumps(database.administrator.with_changes(port=port))
         )
-        self.first = database.new_user().but(
+        self.first = database.new_user().with_changes(
             port=port, masterarn=admin["ARN"] if users == ALTERNATING else None, team={"pager": [40404, None]}
         )
         self.client.create_secret(Name=self.name, SecretString=json.dumps(self.first))
@@ -95,7 +95,7 @@ class Secret:
         if database.kind == "mysql":
             database.sql("GRANT UPDATE ON mysql.* TO keeper", "GRANT GRANT OPTION ON *.* TO keeper")
         archive = self.node.directory / f"{self.name}.zip"
-        archive.write_bytes(zipped({source.name: source.read_bytes()}))
+        archive.write_bytes(zip_archive({source.name: source.read_bytes()}))
         return ["--zip-file", str(archive), "--handler", "lambda_function.lambda_handler"]
 
     def command(self, *words: str, check: bool = True) -> str:
@@ -151,7 +151,7 @@ def test_new_password_works_and_old_ones_stop_working(
         logins.append(secret.rotate())
         assert [login for login in logins if database.accepts(login)] == logins[-valid:]
         user = secret.first["username"] + ("_clone" if users == ALTERNATING and turn != 1 else "")
-        assert logins[-1].but(password=None) == secret.first.but(password=None, username=user)
+        assert logins[-1].with_changes(password=None) == secret.first.with_changes(password=None, username=user)
         assert is_template or not database.has_logged(logins[-1])
     stored_bytes = secret.show().encode() + b"".join(
         path.read_bytes() for path in conclave.directory.rglob("*") if path.is_file()
@@ -207,7 +207,7 @@ def test_pools_behind_the_caching_client_see_no_failed_login(
 @LONG
 def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: Database) -> None:
     secrets = [Secret(conclave, database, users) for users in (SINGLE, ALTERNATING)]
-    with database.down():
+    with database.stopped():
         for secret in secrets:
             assert "Network failed" in secret.check()
             secret.begin()
@@ -216,7 +216,7 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
         pending = [secret.read("AWSPENDING") for secret in secrets]
         arn = conclave.client().describe_secret(SecretId=secrets[0].name)["ARN"]
         assert wait_for_finding(conclave, "rotation-failing", arn)["advice"] == f"conclave rotation retry {arn}"
-        log_entry = logged(conclave, "rotation-failing", arn)[0]
+        log_entry = finding_log_lines(conclave, "rotation-failing", arn)[0]
         assert log_entry["level"] == "warning" and "Network failed" in log_entry["text"]
         lines = (conclave.directory / "runner" / "log").read_text().splitlines()
         assert any('"warning"' in line and secrets[0].name in line and "Network failed" in line for line in lines)
@@ -229,7 +229,7 @@ def test_a_database_that_is_down_delays_the_rotation(conclave: Node, database: D
 @BOTH_STRATEGIES
 def test_wrong_password_changes_nothing_until_it_is_corrected(conclave: Node, database: Database, users: str) -> None:
     secret = Secret(conclave, database, users)
-    changed = secret.first.but(password=new_value())
+    changed = secret.first.with_changes(password=new_value())
     database.set_password(changed)
     assert "Login failed" in secret.check()
     secret.begin()
@@ -273,7 +273,7 @@ def test_notes_appear_in_the_check_and_the_rotation_log(conclave: Node, database
 def test_long_user_name_leaves_room_for_the_clone_suffix(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, ALTERNATING)
     engine = "mysql" if database.kind == "mysql" else database.engine
-    login = database.new_user("x" * 17).but(engine=engine, masterarn=secret.first["masterarn"])
+    login = database.new_user("x" * 17).with_changes(engine=engine, masterarn=secret.first["masterarn"])
     secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(login))
     rotated = secret.rotate()
     assert len(rotated["username"]) == 32 and database.accepts(rotated)
@@ -281,7 +281,7 @@ def test_long_user_name_leaves_room_for_the_clone_suffix(conclave: Node, databas
 
 def test_generated_passwords_follow_redshift_rules(conclave: Node, database: Database) -> None:
     secret = Secret(conclave, database, SINGLE)
-    login = secret.first.but(engine="redshift", dbname=None)
+    login = secret.first.with_changes(engine="redshift", dbname=None)
     secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(login))
     if database.kind == "mysql":
         assert '"engine" in AWSCURRENT must be one of mysql' in secret.check()
@@ -315,7 +315,7 @@ def test_manual_commands_rotate_a_secret(conclave: Node, database: Database, tmp
         textwrap.dedent(block) for block in re.findall(r"^    aws .*\n(?:    .*\n)+", page, flags=re.M)
     ]
     script = single if database.kind == "postgresql" else alternating.replace("postgresql-", "mysql-")
-    (tmp_path / "app.json").write_text(json.dumps(database.new_user().but(masterarn="shop/keeper")))
+    (tmp_path / "app.json").write_text(json.dumps(database.new_user().with_changes(masterarn="shop/keeper")))
     (tmp_path / "keeper.json").write_text(json.dumps(database.administrator))
     path = os.pathsep.join([str(Path(executable()).parent), str(Path(sys.executable).parent), os.environ["PATH"]])
     done = subprocess.run(

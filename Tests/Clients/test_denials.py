@@ -17,9 +17,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scenario, World, denials
-from support.functions import Turn, policy
-from support.keys import let
+from support.denials import DIRECT, PATHS, REPLICAS, TAGS, Row, Scenario, SharedRegions, denials
+from support.functions import Invocation, policy
+from support.keys import allow_statement
 from support.marks import sample
 from support.node import new_name, new_token, new_value
 from support.regions import AWAY, Regions
@@ -107,7 +107,7 @@ def name_new_secret(scene: Scenario) -> None:
 
 
 @contextmanager
-def deleted(scene: Scenario) -> Iterator[None]:
+def while_deleted(scene: Scenario) -> Iterator[None]:
     scene.owner.sm.delete_secret(SecretId=scene.arn)
     yield
     scene.owner.sm.restore_secret(SecretId=scene.arn)
@@ -134,7 +134,7 @@ def encrypt(scene: Scenario) -> None:
 
 def claim_step(scene: Scenario) -> None:
     scene.start_rotation()
-    scene.notes["id"] = Turn(scene.node, scene.function).invocation["Id"]
+    scene.notes["id"] = Invocation(scene.node, scene.function).invocation["Id"]
 
 
 def request_tags(scene: Scenario) -> list[dict]:
@@ -237,9 +237,9 @@ ROWS = [
     ),
     on_secret("TagResource", lambda s: {"Tags": TAGS}, conditions=request_tags),
     on_secret("UntagResource", lambda s: {"TagKeys": ["team"]}, conditions=lambda s: request_tags(s)[1:]),
-    on_secret("PutResourcePolicy", lambda s: {"ResourcePolicy": policy(let(s.owner.number, READ))}),
+    on_secret("PutResourcePolicy", lambda s: {"ResourcePolicy": policy(allow_statement(s.owner.number, READ))}),
     on_secret("DeleteResourcePolicy"),
-    on_secret("RestoreSecret", around=deleted),
+    on_secret("RestoreSecret", around=while_deleted),
     on_secret("DeleteSecret", variant="scheduled"),
     on_secret(
         "DeleteSecret",
@@ -315,7 +315,9 @@ ROWS = [
     ),
     on_key("GenerateDataKey", lambda s: {"KeySpec": "AES_256"}, STEP),
     on_key("CreateGrant", lambda s: {"GranteePrincipal": s.caller_arn, "Operations": ["Decrypt"]}, STEP),
-    on_key("PutKeyPolicy", lambda s: {"PolicyName": "default", "Policy": policy(let(s.owner.number, "kms:*"))}),
+    on_key(
+        "PutKeyPolicy", lambda s: {"PolicyName": "default", "Policy": policy(allow_statement(s.owner.number, "kms:*"))}
+    ),
     on_key(
         "TagResource",
         lambda s: {"Tags": [{"TagKey": tag["Key"], "TagValue": tag["Value"]} for tag in TAGS]},
@@ -370,10 +372,10 @@ OTHERS = {
 
 
 @pytest.fixture(scope="module")
-def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+def shared_regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SharedRegions]:
     regions = Regions(tmp_path_factory.mktemp("denials"))
     try:
-        yield World(regions)
+        yield SharedRegions(regions)
     finally:
         regions.end()
 
@@ -400,14 +402,14 @@ MATRIX = [
 ]
 
 
-def traits(row: Row, path: str) -> set:
+def sampling_keys(row: Row, path: str) -> set:
     """Picks the default sample: every row on one open path, and every path with one read and one change."""
     return {("closed", path)} if path in row.closed else {(row.operation, row.variant), (path, row.returns_value)}
 
 
-@pytest.mark.parametrize(("row", "path"), sample(MATRIX, traits))
-def test_call_is_refused_by_each_deny_and_succeeds_without_it(world, row, path):
-    scene = Scenario(world, row)
+@pytest.mark.parametrize(("row", "path"), sample(MATRIX, sampling_keys))
+def test_call_is_refused_by_each_deny_and_succeeds_without_it(shared_regions, row, path):
+    scene = Scenario(shared_regions, row)
     PATHS[path](scene)
     row.prepare(scene)
     if path in row.closed:

@@ -166,7 +166,7 @@ def test_directory_can_be_reused_after_a_crash(dev: Callable[..., Dev], tmp_path
     wait_for(lambda: not any(map(is_running, nodes)), STOP_SECONDS, "the end of the nodes")
 
     # Occupy the first node's API port and peer port.
-    taken = [occupy(first, 1, "listen"), occupy(first, 1, "peer-listen")]
+    taken = [occupy_port(first, 1, "listen"), occupy_port(first, 1, "peer-listen")]
     second = dev("--directory", directory)
     for server in taken:
         server.close()
@@ -221,7 +221,7 @@ def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable
     first = dev("--directory", directory, "--nodes", "3")
     addresses = [(first.environment_file.parent / f"node-{number}" / "peer-listen").read_text() for number in (1, 2, 3)]
     assert first.end() == 0
-    taken = [occupy(first, number, "peer-listen") for number in (1, 2, 3)]
+    taken = [occupy_port(first, number, "peer-listen") for number in (1, 2, 3)]
     assert "taken the ports" in refusal(conclave("dev", "--directory", directory))
     for server in taken:
         server.close()
@@ -236,7 +236,7 @@ def test_restart_needs_the_old_peer_ports_and_replaces_a_lost_node(dev: Callable
     assert "Hello from Conclave" in second.shell(*second.lines[:2])
 
 
-def occupy(running: Dev, node: int, name: str) -> socket.socket:
+def occupy_port(running: Dev, node: int, name: str) -> socket.socket:
     host, _, port = (running.environment_file.parent / f"node-{node}" / name).read_text().strip().partition(":")
     return socket.create_server((host, int(port)))
 

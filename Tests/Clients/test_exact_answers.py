@@ -8,7 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from support.functions import policy
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.keys import make_key, user
 from support.node import ACCOUNT, new_name
 from test_web_identity import Platform
@@ -90,7 +90,7 @@ def test_retiring_an_unknown_grant_does_not_reveal_whether_the_key_exists(node, 
     "arn", ["arn::b:::something/test-role", f"arn:aws:::{ACCOUNT}:role/any", f"arn:aws:iam::{ACCOUNT}:"]
 )
 def test_a_role_arn_with_an_empty_part_is_invalid(node, arn):
-    sts = as_somebody(node, user(node).credentials, "sts")
+    sts = client_with_credentials(node, user(node).credentials, "sts")
     members = {**ROLE, "RoleArn": arn}
     assert error(sts.assume_role, **members) == ("ValidationError", f"{arn} is invalid")
     assert error(sts.assume_role_with_web_identity, WebIdentityToken="token", **members) == (
@@ -114,8 +114,8 @@ def test_role_chaining_checks_the_inherited_source_identity(node, iam):
         return {**ROLE, "RoleArn": created["Arn"]}
 
     ann = user(node, "sts:*")
-    first = as_somebody(node, ann.credentials, "sts").assume_role(SourceIdentity="alice", **role("alice"))
-    sts = as_somebody(node, first["Credentials"], "sts")
+    first = client_with_credentials(node, ann.credentials, "sts").assume_role(SourceIdentity="alice", **role("alice"))
+    sts = client_with_credentials(node, first["Credentials"], "sts")
     assert "perform: sts:SetSourceIdentity on" in error(sts.assume_role, **role("bob"))[1]
     assert "perform: sts:AssumeRole on" in error(sts.assume_role, **role("bob", trusted=ann.arn))[1], (
         "as if there were no such role"

@@ -16,11 +16,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from support import findings, functions
 from support.admin import admin_output
 from support.identity_provider import IdentityProvider
-from support.keys import key_policy, let, neighbour, user
+from support.keys import allow_statement, key_policy, new_account_root, user
 from support.marks import LONG
 from support.node import Node, new_name, new_token, with_options
 from support.regions import AWAY, HOME, Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secrets")
@@ -147,7 +147,7 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
     function = functions.register(node)
     sm.rotate_secret(SecretId=arn, RotationLambdaARN=function)
     for _ in range(4):
-        functions.Turn(node, function).work(certificate(LATER)).end()
+        functions.Invocation(node, function).perform_step(certificate(LATER)).end()
     assert expiry(node, arn) == LATER
 
     (tmp_path / "secrets.json").write_text(json.dumps({name: {"crt": certificate(LATER + 1)}}))
@@ -163,12 +163,12 @@ def test_rotation_import_and_restore_record_the_expiry(node, sm, store, name, tm
 
 
 def test_replicas_have_the_expiry_date(regions, node, sm, name):
-    regions.replicated(name, certificate(LATER))
+    regions.create_replicated(name, certificate(LATER))
     assert expiry(regions.away, name) == LATER
 
-    other = neighbour(node)
+    other = new_account_root(node)
     primary = sm.create_secret(Name=new_name(), SecretString=certificate(LATER + 1))["ARN"]
-    key = other.kms.create_key(Policy=key_policy(let(other.arn, "kms:*")))["KeyMetadata"]["Arn"]
+    key = other.kms.create_key(Policy=key_policy(allow_statement(other.arn, "kms:*")))["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     sm.associate_cross_account_replica(SecretId=primary, CrossAccountReplicaARN=replica)
     assert (
@@ -179,7 +179,7 @@ def test_replicas_have_the_expiry_date(regions, node, sm, name):
 
 def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
     def listed(code: str) -> list[str]:
-        return [finding["subject"] for finding in findings.shown(node, code)]
+        return [finding["subject"] for finding in findings.findings_with_code(node, code)]
 
     def seen_by(*actions: str) -> set[str]:
         caller = signer(node, user(node, "conclave:GetStatus", *actions).credentials, "conclave")
@@ -203,7 +203,7 @@ def test_expiry_findings_are_raised_and_cleared(node, sm, store, issuer):
     last = findings.wait_for_finding(node, "secret-expiring", expiring[-1], confidential=True)
     assert last["severity"] == "advice" and utc(end).strftime("%Y-%m-%dT%H:%M:%SZ") in last["text"]
     assert last["expires"] == utc(end).strftime("%Y-%m-%dT%H:%M:%S.000Z")
-    assert (listed("secret-expiring"), listed("secret-expired"), findings.counted(node, "secret-expiring")) == (
+    assert (listed("secret-expiring"), listed("secret-expired"), findings.finding_metric(node, "secret-expiring")) == (
         expiring,
         [expired],
         3,
@@ -233,14 +233,16 @@ def test_long_list_of_findings_is_counted_after_a_restart(regions, node, store):
     arns = [store(certificate(NOW - (30 - number) * DAY)) for number in range(25)]
     node.stop()
     regions.start(node)
-    wait_for(lambda: findings.counted(node, "secret-expired") == 25, findings.SECONDS, "all to be counted", every=0.25)
-    *first, rest = findings.shown(node, "secret-expired")
+    wait_for(
+        lambda: findings.finding_metric(node, "secret-expired") == 25, findings.SECONDS, "all to be counted", every=0.25
+    )
+    *first, rest = findings.findings_with_code(node, "secret-expired")
     assert ([finding["subject"] for finding in first], rest["count"]) == (arns[:20], 5)
 
 
 @LONG
 def test_expiry_is_compatible_with_the_previous_release(tmp_path):
-    last = previous("--0.8")
+    last = previous_executable("--0.8")
     regions = Regions(tmp_path, away_binary=last)
     new = regions.home
     old = regions.away

@@ -11,7 +11,7 @@ from typing import Any, Callable
 import boto3
 import pytest
 
-from support.keys import let, make_key
+from support.keys import allow_statement, make_key
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
@@ -54,7 +54,7 @@ def user(node: Node) -> Callable[..., str]:
     return make
 
 
-def run(node: Node, principal: str, action: str, resource: str, *more: str) -> subprocess.CompletedProcess:
+def run_explain(node: Node, principal: str, action: str, resource: str, *more: str) -> subprocess.CompletedProcess:
     return conclave(
         "access",
         "explain",
@@ -71,7 +71,7 @@ def run(node: Node, principal: str, action: str, resource: str, *more: str) -> s
 
 
 def explain(node: Node, principal: str, action: str, resource: str, *more: str) -> dict:
-    done = run(node, principal, action, resource, *more, "--format", "json")
+    done = run_explain(node, principal, action, resource, *more, "--format", "json")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)
 
@@ -96,7 +96,7 @@ def test_decision_matches_a_real_call(node, user, sm, secret):
 def test_text_output_says_what_to_change(node, user, secret):
     other = secret["ARN"].replace(secret["Name"], "other")
     arn = user(allow(other), allow("*", Condition={"StringEquals": {"aws:ResourceTag/team": "red"}}))
-    done = run(node, arn, READ, secret["Name"])
+    done = run_explain(node, arn, READ, secret["Name"])
     assert done.returncode == 0, done.stderr
     name = arn.split("/")[-1]
     assert done.stdout == (
@@ -129,7 +129,7 @@ def test_context_option_supplies_request_condition_keys(node, user, secret):
     arn = user(
         allow("*"), {**allow("*"), "Effect": "Deny", "Condition": {"NotIpAddress": {"aws:SourceIp": "10.0.0.0/8"}}}
     )
-    assert "--context aws:SourceIp=VALUE" in run(node, arn, READ, secret["Name"]).stdout
+    assert "--context aws:SourceIp=VALUE" in run_explain(node, arn, READ, secret["Name"]).stdout
     for address, decision in (("10.1.2.3", "allowed"), ("192.0.2.1", "explicit_deny")):
         assert explain(node, arn, READ, secret["Name"], "--context", f"aws:SourceIp={address}")["decision"] == decision
 
@@ -154,7 +154,7 @@ def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, sec
     assert answer["decision"] == "implicit_deny" and "values under the default key are never shared" in answer["reason"]
     assert explain(node, root, "secretsmanager:DescribeSecret", secret["ARN"])["decision"] == "allowed"
 
-    sm.update_secret(SecretId=secret["Name"], KmsKeyId=make_key(node, let(root, "kms:Decrypt")))
+    sm.update_secret(SecretId=secret["Name"], KmsKeyId=make_key(node, allow_statement(root, "kms:Decrypt")))
     assert other.get_secret_value(SecretId=secret["ARN"])["ARN"] == secret["ARN"]
     assert explain(node, root, READ, secret["ARN"])["decision"] == "allowed"
 
@@ -204,7 +204,7 @@ def test_value_under_the_default_key_is_not_shared_across_accounts(node, sm, sec
     ],
 )
 def test_invalid_arguments_get_a_helpful_error(node, principal, action, resource, more, sentence):
-    assert sentence in refusal(run(node, principal, action, resource, *more))
+    assert sentence in refusal(run_explain(node, principal, action, resource, *more))
 
 
 @LONG

@@ -7,12 +7,12 @@ import random
 import pytest
 
 from support.functions import policy, register
-from support.identities import as_somebody
-from support.keys import let, make_key, neighbour, outcome, user
+from support.identities import client_with_credentials
+from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import long_cases
 from support.node import ACCOUNT, new_name
 from support.operator import refusal
-from test_explain import READ, explain, run
+from test_explain import READ, explain, run_explain
 
 pytestmark = pytest.mark.about("explain")
 
@@ -22,7 +22,7 @@ ROOT = f"arn:aws:iam::{ACCOUNT}:root"
 REFUSALS = {"AccessDenied", "AccessDeniedException", "NotAuthorizedException", "ValidationException"}
 
 
-class Scene:
+class Scenario:
     """One tagged resource of each kind, and two callers who share a managed policy."""
 
     def __init__(self, node):
@@ -42,7 +42,9 @@ class Scene:
             "Role"
         ]["Arn"]
         iam.attach_role_policy(RoleName=self.name, PolicyArn=self.policy)
-        session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=self.role, RoleSessionName="session")
+        session = client_with_credentials(node, ann.credentials, "sts").assume_role(
+            RoleArn=self.role, RoleSessionName="session"
+        )
         self.callers = {ann.arn: ann.credentials, session["AssumedRoleUser"]["Arn"]: session["Credentials"]}
         self.bounded = iam.create_user(UserName=self.name, PermissionsBoundary=MANAGED, Tags=tags)["User"]["Arn"]
         self.key = make_key(node)
@@ -71,7 +73,7 @@ class Scene:
             (
                 "secretsmanager:ValidateResourcePolicy",
                 name,
-                {"SecretId": name, "ResourcePolicy": policy(let(ACCOUNT, READ))},
+                {"SecretId": name, "ResourcePolicy": policy(allow_statement(ACCOUNT, READ))},
             ),
             (
                 "ssm:GetParameter",
@@ -103,7 +105,7 @@ class Scene:
         for action, resource, members in self.calls():
             service, operation = action.split(":")
             if (caller, service) not in self.clients:
-                self.clients[caller, service] = as_somebody(self.node, self.callers[caller], service)
+                self.clients[caller, service] = client_with_credentials(self.node, self.callers[caller], service)
             client = self.clients[caller, service]
             [method] = (method for method, name in client.meta.method_to_api_mapping.items() if name == operation)
             real = outcome(getattr(client, method), **members)
@@ -131,46 +133,46 @@ def statement(effect, action, resource="*", **more):
 
 
 @pytest.fixture(scope="module")
-def scene(node):
-    return Scene(node)
+def scenario(node):
+    return Scenario(node)
 
 
 @pytest.mark.parametrize("caller", [0, 1], ids=["user", "session"])
-def test_explain_agrees_when_everything_is_allowed(scene, caller):
-    assert scene.differences(list(scene.callers)[caller], statement("Allow", "*")) == []
+def test_explain_agrees_when_everything_is_allowed(scenario, caller):
+    assert scenario.differences(list(scenario.callers)[caller], statement("Allow", "*")) == []
 
 
-def test_explain_agrees_on_conditional_permissions(scene):
+def test_explain_agrees_on_conditional_permissions(scenario):
     facts = [
         fact
-        for fact in scene.conditions()
+        for fact in scenario.conditions()
         if not {"aws:ResourceAccount", "aws:PrincipalType", "aws:ResourceTag/team"} & set(fact)
     ]
     assert (
-        scene.differences(
-            next(iter(scene.callers)), *(statement("Allow", "*", Condition={"StringEquals": fact}) for fact in facts)
+        scenario.differences(
+            next(iter(scenario.callers)), *(statement("Allow", "*", Condition={"StringEquals": fact}) for fact in facts)
         )
         == []
     )
 
 
-def test_explain_agrees_when_a_second_required_permission_is_denied(scene):
+def test_explain_agrees_when_a_second_required_permission_is_denied(scenario):
     denials = (
         statement("Deny", [READ, "secretsmanager:PutResourcePolicy"]),
-        statement("Deny", "kms:UpdateAlias", scene.key),
+        statement("Deny", "kms:UpdateAlias", scenario.key),
     )
-    assert scene.differences(next(iter(scene.callers)), statement("Allow", "*"), *denials) == []
+    assert scenario.differences(next(iter(scenario.callers)), statement("Allow", "*"), *denials) == []
 
 
 @pytest.mark.parametrize("seed", [0, 1, *long_cases(*range(2, 10))])
-def test_explain_agrees_on_random_policies(scene, seed):
+def test_explain_agrees_on_random_policies(scenario, seed):
     rng = random.Random(seed)
-    actions = [action for action, _, _ in scene.calls()]
+    actions = [action for action, _, _ in scenario.calls()]
     resources = [
-        scene.secret,
-        scene.key,
-        scene.role,
-        scene.function,
+        scenario.secret,
+        scenario.key,
+        scenario.role,
+        scenario.function,
         MANAGED,
         "arn:aws:kms:*:*:alias/*",
         "arn:aws:ssm:*:*:*",
@@ -182,50 +184,50 @@ def test_explain_agrees_on_random_policies(scene, seed):
         )
         if effect == "Deny" or rng.random() < 0.6:
             result["Condition"] = {
-                rng.choice(["StringEquals", "StringEquals", "StringNotEquals"]): rng.choice(scene.conditions())
+                rng.choice(["StringEquals", "StringEquals", "StringNotEquals"]): rng.choice(scenario.conditions())
             }
         return result
 
     statements = [random_statement(effect) for effect in ("Allow", "Allow", "Allow", "Deny")]
-    assert scene.differences(rng.choice(list(scene.callers)), *statements) == [], statements
+    assert scenario.differences(rng.choice(list(scenario.callers)), *statements) == [], statements
 
 
-def test_session_tags_must_be_allowed_by_the_trust_policy(node, scene):
+def test_session_tags_must_be_allowed_by_the_trust_policy(node, scenario):
     ann = user(node, "sts:*")
-    sts = as_somebody(node, ann.credentials, "sts")
+    sts = client_with_credentials(node, ann.credentials, "sts")
     assert (
-        outcome(sts.assume_role, RoleArn=scene.role, RoleSessionName="session", Tags=[{"Key": "a", "Value": "b"}])
+        outcome(sts.assume_role, RoleArn=scenario.role, RoleSessionName="session", Tags=[{"Key": "a", "Value": "b"}])
         == "AccessDenied"
     )
-    assert explain(node, ann.arn, "sts:TagSession", scene.role)["decision"] == "implicit_deny"
+    assert explain(node, ann.arn, "sts:TagSession", scenario.role)["decision"] == "implicit_deny"
 
 
-def test_function_of_another_account_is_denied(node, scene):
-    other = neighbour(node)
+def test_function_of_another_account_is_denied(node, scenario):
+    other = new_account_root(node)
     node.client(service="lambda").add_permission(
-        FunctionName=scene.function, StatementId="other", Action="lambda:GetFunction", Principal=other.arn
+        FunctionName=scenario.function, StatementId="other", Action="lambda:GetFunction", Principal=other.arn
     )
     assert (
-        outcome(as_somebody(node, other.credentials, "lambda").get_function, FunctionName=scene.function)
+        outcome(client_with_credentials(node, other.credentials, "lambda").get_function, FunctionName=scenario.function)
         == "AccessDeniedException"
     )
     assert (
-        explain(node, other.arn, "lambda:GetFunction", scene.function)["reason"]
+        explain(node, other.arn, "lambda:GetFunction", scenario.function)["reason"]
         == "Functions can only be reached from their own account."
     )
 
 
-def test_short_names_are_expanded(node, scene):
+def test_short_names_are_expanded(node, scenario):
     ann = user(node, "*").arn
     for action, resource, whole in [
-        ("GetSecretValue", scene.name, (READ, scene.secret)),
-        ("get-secret-value", scene.name, (READ, scene.secret)),
-        ("kms:describe-key", scene.key, ("kms:DescribeKey", scene.key)),
-        ("tagresource", scene.name, ("secretsmanager:TagResource", scene.secret)),
-        ("TagResource", scene.key, ("kms:TagResource", scene.key)),
-        ("Decrypt", scene.alias, ("kms:Decrypt", scene.key)),
-        ("RetryRotation", scene.name, ("conclave:RetryRotation", scene.secret)),
-        ("InvokeFunction", scene.function.split(":")[-1], ("lambda:InvokeFunction", scene.function)),
+        ("GetSecretValue", scenario.name, (READ, scenario.secret)),
+        ("get-secret-value", scenario.name, (READ, scenario.secret)),
+        ("kms:describe-key", scenario.key, ("kms:DescribeKey", scenario.key)),
+        ("tagresource", scenario.name, ("secretsmanager:TagResource", scenario.secret)),
+        ("TagResource", scenario.key, ("kms:TagResource", scenario.key)),
+        ("Decrypt", scenario.alias, ("kms:Decrypt", scenario.key)),
+        ("RetryRotation", scenario.name, ("conclave:RetryRotation", scenario.secret)),
+        ("InvokeFunction", scenario.function.split(":")[-1], ("lambda:InvokeFunction", scenario.function)),
     ]:
         answer = explain(node, ann.split("/")[-1], action, resource)
         assert (answer["principal"], answer["action"], answer["resource"], answer["decision"]) == (
@@ -233,10 +235,10 @@ def test_short_names_are_expanded(node, scene):
             *whole,
             "allowed",
         )
-    assert f"2 callers have the name '{scene.name}': give an ARN, such as {scene.bounded} or" in refusal(
-        run(node, scene.name, READ, "db")
+    assert f"2 callers have the name '{scenario.name}': give an ARN, such as {scenario.bounded} or" in refusal(
+        run_explain(node, scenario.name, READ, "db")
     )
 
 
-def test_explain_refuses_an_action_that_a_grant_decides(node, scene):
-    assert "is decided by the grant" in refusal(run(node, ROOT, "kms:RetireGrant", scene.key))
+def test_explain_refuses_an_action_that_a_grant_decides(node, scenario):
+    assert "is decided by the grant" in refusal(run_explain(node, ROOT, "kms:RetireGrant", scenario.key))

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from support.audit import metrics
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
 from support.manual import blocks
 from support.marks import LONG
@@ -80,7 +80,7 @@ class Store:
         )["Credentials"]
 
     def client(self) -> Any:
-        return as_somebody(self.node, self.session())
+        return client_with_credentials(self.node, self.session())
 
     def read(self, name: str, version: str = "AWSCURRENT") -> bytes:
         selector = (
@@ -242,7 +242,7 @@ def test_parameter_store_needs_the_documented_permissions(store: Store) -> None:
     name = new_name("/prod/app/")
     value = new_value()
     store.node.client(service="ssm").put_parameter(Name=name, Value=value, Type="SecureString")
-    ssm = as_somebody(store.node, store.session(), service="ssm")
+    ssm = client_with_credentials(store.node, store.session(), service="ssm")
     with pytest.raises(ssm.exceptions.ClientError, match="AccessDenied"):
         ssm.get_parameter(Name=name, WithDecryption=True)
     statement = json.loads(blocks("docs/use/parameters.md", "Rights")[0])
@@ -336,13 +336,13 @@ def test_store_can_assume_a_second_role_with_session_tags(store: Store) -> None:
         PolicyName="read",
         PolicyDocument=document("secretsmanager:GetSecretValue", Resource=own_folder),
     )
-    sts = as_somebody(store.node, store.session(), "sts")
+    sts = client_with_credentials(store.node, store.session(), "sts")
 
     def read(**tags: str) -> str:
         session = sts.assume_role(RoleArn=role, RoleSessionName="external-secrets-provider-aws", Tags=tag_list(tags))[
             "Credentials"
         ]
-        return as_somebody(store.node, session).get_secret_value(SecretId=name, VersionStage="AWSCURRENT")[
+        return client_with_credentials(store.node, session).get_secret_value(SecretId=name, VersionStage="AWSCURRENT")[
             "SecretString"
         ]
 

@@ -13,12 +13,20 @@ from pathlib import Path
 
 import pytest
 
-from support.findings import SECONDS, WATCHED, follow, shown, status, wait_for_finding, wait_for_no_finding
+from support.findings import (
+    SECONDS,
+    WATCHED,
+    findings_with_code,
+    run_advice,
+    status,
+    wait_for_finding,
+    wait_for_no_finding,
+)
 from support.functions import policy, register
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
-from support.runner import running
+from support.runner import running_runner
 from support.seals import operator, stdout_of
 from support.waiting import wait_for
 from test_backups import schedule
@@ -51,7 +59,7 @@ class FaultyNode:
         node.init()
         client = node.start().client()
         iam = node.client(service="iam")
-        wait_for(lambda: shown(node, "backup-unscheduled"), SECONDS, "the first findings")
+        wait_for(lambda: findings_with_code(node, "backup-unscheduled"), SECONDS, "the first findings")
         self.fresh = status(node)["findings"]
 
         self.secret = client.create_secret(Name="waits", SecretString=new_value())["ARN"]
@@ -65,7 +73,7 @@ class FaultyNode:
             for name, trust in (("accounts", EVERYBODY), ("subjects", PROVIDER))
         ]
 
-        follow(wait_for_finding(node, "backup-unscheduled"))
+        run_advice(wait_for_finding(node, "backup-unscheduled"))
         wait_for(lambda: "proved_at" in schedule(node), SECONDS, "a snapshot and its proof")
         self.snapshots.rename(self.away)
 
@@ -76,7 +84,7 @@ class FaultyNode:
 
 
 @pytest.fixture(scope="module")
-def troubled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyNode]:
+def node_with_faults(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyNode]:
     faulty_node = FaultyNode(tmp_path_factory.mktemp("troubled"))
     try:
         faulty_node.begin()
@@ -85,15 +93,15 @@ def troubled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyNode]:
         faulty_node.node.end()
 
 
-def test_new_node_has_only_advice_findings_which_clear_when_followed(troubled: FaultyNode) -> None:
-    assert {finding["severity"] for finding in troubled.fresh} == {"advice"}
+def test_new_node_has_only_advice_findings_which_clear_when_followed(node_with_faults: FaultyNode) -> None:
+    assert {finding["severity"] for finding in node_with_faults.fresh} == {"advice"}
     for code in ("backup-unscheduled", "seal-key-with-data"):
-        wait_for_no_finding(troubled.node, code)
+        wait_for_no_finding(node_with_faults.node, code)
 
 
-def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
-    node = troubled.node
-    (accounts, subjects) = troubled.roles
+def test_roles_that_trust_everyone_raise_findings(node_with_faults: FaultyNode) -> None:
+    node = node_with_faults.node
+    (accounts, subjects) = node_with_faults.roles
     assert "Every account" in wait_for_finding(node, "role-open", accounts)["text"]
     finding = wait_for_finding(node, "role-open", subjects)
     assert (
@@ -107,32 +115,32 @@ def test_roles_that_trust_everyone_raise_findings(troubled: FaultyNode) -> None:
     wait_for_no_finding(node, "role-open")
 
 
-def test_missing_key_of_the_only_seal_raises_a_critical_finding(troubled: FaultyNode) -> None:
-    finding = wait_for_finding(troubled.node, "seal-failing", "seal outside of node 1")
+def test_missing_key_of_the_only_seal_raises_a_critical_finding(node_with_faults: FaultyNode) -> None:
+    finding = wait_for_finding(node_with_faults.node, "seal-failing", "seal outside of node 1")
     assert (
         finding["severity"] == "critical" and "put it back" in finding["text"] and "do not restart" in finding["text"]
     )
-    assert operator(troubled.node, "seal", "test").returncode == 1
-    troubled.key.with_suffix(".lost").rename(troubled.key)
-    follow(finding, troubled.node)
-    wait_for_no_finding(troubled.node, "seal-failing")
+    assert operator(node_with_faults.node, "seal", "test").returncode == 1
+    node_with_faults.key.with_suffix(".lost").rename(node_with_faults.key)
+    run_advice(finding, node_with_faults.node)
+    wait_for_no_finding(node_with_faults.node, "seal-failing")
 
 
 @LONG
-def test_missing_snapshot_directory_raises_a_finding(troubled: FaultyNode) -> None:
-    finding = wait_for_finding(troubled.node, "backup-missing", "node 1")
+def test_missing_snapshot_directory_raises_a_finding(node_with_faults: FaultyNode) -> None:
+    finding = wait_for_finding(node_with_faults.node, "backup-missing", "node 1")
     assert "No such file" in finding["text"]
-    troubled.away.rename(troubled.snapshots)
-    assert "could not" not in follow(finding, troubled.node)
-    wait_for_no_finding(troubled.node, "backup-missing")
+    node_with_faults.away.rename(node_with_faults.snapshots)
+    assert "could not" not in run_advice(finding, node_with_faults.node)
+    wait_for_no_finding(node_with_faults.node, "backup-missing")
 
 
 @LONG
-def test_a_rotation_without_a_runner_becomes_overdue(troubled: FaultyNode, tmp_path: Path) -> None:
-    node = troubled.node
+def test_a_rotation_without_a_runner_becomes_overdue(node_with_faults: FaultyNode, tmp_path: Path) -> None:
+    node = node_with_faults.node
     assert (
-        wait_for_finding(node, "rotation-overdue", troubled.secret)["advice"]
-        == f"conclave rotation show {troubled.secret}"
+        wait_for_finding(node, "rotation-overdue", node_with_faults.secret)["advice"]
+        == f"conclave rotation show {node_with_faults.secret}"
     )
     assert (
         wait_for_finding(node, "rotation-no-runner", f"account {ACCOUNT}")["advice"]
@@ -141,6 +149,6 @@ def test_a_rotation_without_a_runner_becomes_overdue(troubled: FaultyNode, tmp_p
     assert "\x1b[33mwaiting\x1b[0m" in run_in_terminal(
         "rotation", "list", **{**node.client_environment(), "TERM": "xterm", "NO_COLOR": ""}
     )
-    with running(node, tmp_path):
+    with running_runner(node, tmp_path):
         for code in ("rotation-no-runner", "rotation-overdue"):
             wait_for_no_finding(node, code)

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.about("kernel")
 
 
 @pytest.fixture(params=FOREIGN_CLIENTS, ids=lambda client: client.name)
-def foreign(request, node):
+def foreign_signer(request, node):
     """Returns a function that signs requests as the parametrized client does."""
 
     def sign(operation, members, signer=None):
@@ -25,24 +25,24 @@ def foreign(request, node):
     return sign
 
 
-def test_other_sdks_can_write_and_read(node, foreign):
+def test_other_sdks_can_write_and_read(node, foreign_signer):
     name = new_name()
     value = new_value()
     created = ask(
-        node, foreign("CreateSecret", {"Name": name, "SecretString": value, "ClientRequestToken": new_token()})
+        node, foreign_signer("CreateSecret", {"Name": name, "SecretString": value, "ClientRequestToken": new_token()})
     )
     assert created.status == 200, created.body
-    assert ask(node, foreign("GetSecretValue", {"SecretId": name})).json["SecretString"] == value
+    assert ask(node, foreign_signer("GetSecretValue", {"SecretId": name})).json["SecretString"] == value
 
 
-def test_other_sdks_are_refused_with_a_wrong_key(node, foreign):
-    request = foreign("ListSecrets", {}, with_options(node.signer, secret_access_key="w" * 40))
+def test_other_sdks_are_refused_with_a_wrong_key(node, foreign_signer):
+    request = foreign_signer("ListSecrets", {}, with_options(node.signer, secret_access_key="w" * 40))
     assert_refused(ask(node, request), INVALID_SIGNATURE, MISMATCH)
 
 
-def test_unsigned_content_type_is_still_checked(node, foreign):
+def test_unsigned_content_type_is_still_checked(node, foreign_signer):
     """An intermediary cannot make the node parse a request as a different protocol."""
-    request = foreign("ListSecrets", {})
+    request = foreign_signer("ListSecrets", {})
     for other in ("application/x-amz-json-1.0", "application/json", "application/x-www-form-urlencoded"):
         assert ask(node, request.with_header("Content-Type", other)).status in (400, 403, 404)
 

@@ -7,13 +7,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.audit import AUDITED, awaited
-from support.functions import Turn, make_role, receive, register, user_clients, zipped
+from support.audit import AUDITED, wait_for_records
+from support.functions import Invocation, make_role, receive, register, user_clients, zip_archive
 from support.keys import key_policy, make_key
 from support.node import ACCOUNT, executable, new_name
 from support.operator import conclave
 from support.refusals import refusal
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("rotation")
@@ -84,7 +84,7 @@ def test_settings_stay_until_they_are_changed_or_removed(node, functions):
 
 
 def test_empty_security_settings_and_image_and_version_settings_are_accepted(node, functions):
-    code = {"ZipFile": zipped({"a.py": ""}), "SourceKMSKeyArn": ""}
+    code = {"ZipFile": zip_archive({"a.py": ""}), "SourceKMSKeyArn": ""}
     image = {"EntryPoint": ["a"], "Command": ["b"], "WorkingDirectory": "/c"}
     arn = functions.create_function(
         FunctionName=new_name("f"),
@@ -108,7 +108,7 @@ def test_empty_security_settings_and_image_and_version_settings_are_accepted(nod
 
 
 def test_unsupported_or_invalid_settings_are_rejected(node, functions):
-    code = {"ZipFile": zipped({"a.py": ""})}
+    code = {"ZipFile": zip_archive({"a.py": ""})}
     members = {
         "FunctionName": new_name("f"),
         "Role": make_role(node),
@@ -207,7 +207,7 @@ def test_a_function_gets_its_variables_unless_its_key_is_disabled_or_denied(node
     arn = register(node, variables=VARIABLES, KMSKeyArn=key, Role=role)
     kms.rotate_key_on_demand(KeyId=key)
     functions.invoke(FunctionName=arn, InvocationType="Event")
-    turn = Turn(node, arn)
+    turn = Invocation(node, arn)
     assert turn.invocation["Function"]["Environment"] == {"Variables": VARIABLES}
     turn.end()
 
@@ -234,10 +234,10 @@ def test_each_key_use_is_audited_under_the_key(make_node):
     arn = register(node, variables=VARIABLES, KMSKeyArn=key)
     user_clients(node, "lambda:*")("lambda").get_function(FunctionName=arn)
     functions.invoke(FunctionName=arn, InvocationType="Event")
-    Turn(node, arn).end()
+    Invocation(node, arn).end()
     node.client(service="kms").disable_key(KeyId=key)
     functions.list_functions()
-    awaited(node, "ListFunctions")
+    wait_for_records(node, "ListFunctions")
 
     events = node.client(service="cloudtrail").lookup_events(
         LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}]
@@ -252,7 +252,7 @@ def test_each_key_use_is_audited_under_the_key(make_node):
 
 
 def test_previous_release_can_run_every_function_while_the_upgrade_is_held(make_node):
-    last = previous("--0.8")
+    last = previous_executable("--0.8")
     node = make_node(binary=last).start()
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     arn = register(node, variables=VARIABLES)

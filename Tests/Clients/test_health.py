@@ -54,7 +54,7 @@ def test_leader_with_a_hung_state_store_is_unhealthy_and_steps_down(cluster, tmp
     wait_for(lambda: cluster.leader() is not node, START_SECONDS, "another leader", every=0.2)
     value = new_value()
     other.client().put_secret_value(SecretId=name, SecretString=value)
-    assert findings.shown(other, "disk-hangs", f"node {number}")
+    assert findings.findings_with_code(other, "disk-hangs", f"node {number}")
     table = conclave("cluster", "status", "--data-dir", other.data, "--format", "json")
     assert (
         table.returncode == 1
@@ -77,12 +77,12 @@ def test_slow_disk_raises_a_finding(cluster, tmp_path):
 
     def is_reported_under_writes() -> bool:
         leader.client().create_secret(Name=new_name())
-        return bool(findings.shown(leader, "disk-slow"))
+        return bool(findings.findings_with_code(leader, "disk-slow"))
 
     wait_for(is_reported_under_writes, 60, "the finding", every=0.5)
-    assert [(finding["subject"], finding["severity"]) for finding in findings.shown(leader, "disk-slow")] == [
-        (f"node {number}", "warning")
-    ]
+    assert [
+        (finding["subject"], finding["severity"]) for finding in findings.findings_with_code(leader, "disk-slow")
+    ] == [(f"node {number}", "warning")]
 
 
 def lose_a_committed_write(cluster: Cluster, name: str) -> tuple:
@@ -124,7 +124,10 @@ def test_node_with_a_committed_write_the_others_lost_stays_out_and_keeps_it(clus
     for node in cluster.nodes:
         node.kill()
     first.start(same_port=True)
-    assert findings.shown(first, "log-conflict") and first.call("GetSecretValue", {"SecretId": name}).status == 503
+    assert (
+        findings.findings_with_code(first, "log-conflict")
+        and first.call("GetSecretValue", {"SecretId": name}).status == 503
+    )
     for node in cluster.nodes[1:]:
         node.start(same_port=True, wait=False)
     second.wait_until_serving()

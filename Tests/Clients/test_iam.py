@@ -63,14 +63,14 @@ def iam(node: Node) -> Any:
 
 
 @pytest.fixture
-def new() -> Iterator[str]:
+def unique_names() -> Iterator[str]:
     """Yields unique names that no other test uses."""
     return iter(lambda: f"iam-{uuid.uuid4().hex[:12]}", None)
 
 
 @pytest.fixture
-def user(iam: Any, new: Iterator[str]) -> str:
-    return iam.create_user(UserName=next(new))["User"]["UserName"]
+def user(iam: Any, unique_names: Iterator[str]) -> str:
+    return iam.create_user(UserName=next(unique_names))["User"]["UserName"]
 
 
 @pytest.fixture
@@ -100,25 +100,25 @@ def test_a_user_may_do_what_its_policies_allow(
 
 
 def test_group_policies_apply_to_members(
-    node: Node, iam: Any, secret: dict, value: str, user: str, key: dict, new: Iterator[str]
+    node: Node, iam: Any, secret: dict, value: str, user: str, key: dict, unique_names: Iterator[str]
 ) -> None:
-    group = iam.create_group(GroupName=next(new))["Group"]["GroupName"]
-    policy = iam.create_policy(PolicyName=next(new), PolicyDocument=allow("secretsmanager:*"))["Policy"]["Arn"]
+    group = iam.create_group(GroupName=next(unique_names))["Group"]["GroupName"]
+    policy = iam.create_policy(PolicyName=next(unique_names), PolicyDocument=allow("secretsmanager:*"))["Policy"]["Arn"]
     iam.attach_group_policy(GroupName=group, PolicyArn=policy)
     reader = client(node, "secretsmanager", key)
     assert refusal(reader.get_secret_value, SecretId=secret["Name"])[0] == "AccessDeniedException"
     iam.add_user_to_group(GroupName=group, UserName=user)
     assert reader.get_secret_value(SecretId=secret["Name"])["SecretString"] == value
-    boundary = iam.create_policy(PolicyName=next(new), PolicyDocument=allow("iam:*"))["Policy"]["Arn"]
+    boundary = iam.create_policy(PolicyName=next(unique_names), PolicyDocument=allow("iam:*"))["Policy"]["Arn"]
     iam.put_user_permissions_boundary(UserName=user, PermissionsBoundary=boundary)
     assert "no permissions boundary allows" in refusal(reader.get_secret_value, SecretId=secret["Name"])[1]
 
 
 def test_permissions_can_depend_on_request_conditions(
-    node: Node, iam: Any, user: str, key: dict, new: Iterator[str]
+    node: Node, iam: Any, user: str, key: dict, unique_names: Iterator[str]
 ) -> None:
     """A delegated administrator may create users and attach policies, but only within a permissions boundary."""
-    limit = iam.create_policy(PolicyName=next(new), PolicyDocument=allow("s3:*"))["Policy"]["Arn"]
+    limit = iam.create_policy(PolicyName=next(unique_names), PolicyDocument=allow("s3:*"))["Policy"]["Arn"]
     everything = "arn:aws:iam::aws:policy/AdministratorAccess"
     statements = [
         {
@@ -137,7 +137,7 @@ def test_permissions_can_depend_on_request_conditions(
     iam.put_user_policy(UserName=user, PolicyName="make", PolicyDocument=json.dumps(document))
     own = client(node, "iam", key)
 
-    new_user = {"UserName": next(new), "Path": "/team/"}
+    new_user = {"UserName": next(unique_names), "Path": "/team/"}
     start = f"User: arn:aws:iam::{ACCOUNT}:user/{user} is not authorized to perform: iam:"
     arn = f"arn:aws:iam::{ACCOUNT}:user/team/{new_user['UserName']}"
     assert refusal(own.create_user, **new_user)[1].startswith(f"{start}CreateUser on resource: {arn} because")
@@ -161,18 +161,18 @@ def test_permissions_can_depend_on_request_conditions(
 
 
 def test_renaming_needs_permission_on_the_new_name(
-    node: Node, iam: Any, user: str, key: dict, new: Iterator[str]
+    node: Node, iam: Any, user: str, key: dict, unique_names: Iterator[str]
 ) -> None:
     """Otherwise a caller could move a user out of reach, or give it a name that other policies refer to."""
     start = f"arn:aws:iam::{ACCOUNT}:"
-    path = f"/{next(new)}/"
+    path = f"/{next(unique_names)}/"
     iam.put_user_policy(
         UserName=user,
         PolicyName="team",
         PolicyDocument=allow("iam:Update*", [f"{start}user{path}*", f"{start}group{path}*"]),
     )
     own = client(node, "iam", key)
-    name = next(new)
+    name = next(unique_names)
     iam.create_user(UserName=name, Path=path)
     iam.create_group(GroupName=name, Path=path)
     for update, member in ((own.update_user, "UserName"), (own.update_group, "GroupName")):
@@ -184,10 +184,10 @@ def test_renaming_needs_permission_on_the_new_name(
 
 
 def test_adding_a_role_to_an_instance_profile_needs_pass_role(
-    node: Node, iam: Any, user: str, key: dict, new: Iterator[str]
+    node: Node, iam: Any, user: str, key: dict, unique_names: Iterator[str]
 ) -> None:
-    role = next(new)
-    profile = next(new)
+    role = next(unique_names)
+    profile = next(unique_names)
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST))["Role"]["Arn"]
     iam.create_instance_profile(InstanceProfileName=profile)
     iam.put_user_policy(UserName=user, PolicyName="add", PolicyDocument=allow("iam:AddRoleToInstanceProfile"))
@@ -201,10 +201,10 @@ def test_adding_a_role_to_an_instance_profile_needs_pass_role(
     add(InstanceProfileName=profile, RoleName=role)
 
 
-def test_last_use_of_keys_and_roles_is_recorded(own_node: Node, new: Iterator[str]) -> None:
+def test_last_use_of_keys_and_roles_is_recorded(own_node: Node, unique_names: Iterator[str]) -> None:
     """The last use is stored about a second after the first use, and once a minute from then on."""
     iam = client(own_node, "iam")
-    name = next(new)
+    name = next(unique_names)
     user = iam.create_user(UserName=name)["User"]["Arn"]
     trust = {
         "Version": "2012-10-17",
@@ -266,8 +266,8 @@ def test_concurrent_key_creation_respects_the_quota(node: Node, iam: Any, user: 
     assert set(outcomes) == {None, "LimitExceeded"}
 
 
-def test_policy_documents_are_returned_unchanged(iam: Any, new: Iterator[str]) -> None:
-    role = next(new)
+def test_policy_documents_are_returned_unchanged(iam: Any, unique_names: Iterator[str]) -> None:
+    role = next(unique_names)
     # The document has extra whitespace, a plus sign and a member order that no parser would preserve.
     document = (
         '{"Version" : "2012-10-17",\n "Statement": {"Resource": "arn:aws:s3:::a+b/*", '
@@ -282,9 +282,9 @@ def test_policy_documents_are_returned_unchanged(iam: Any, new: Iterator[str]) -
     assert iam.update_role(RoleName=role, MaxSessionDuration=7200)["ResponseMetadata"]["HTTPStatusCode"] == 200
 
 
-def test_paginators_and_waiters(iam: Any, new: Iterator[str]) -> None:
-    path = f"/{next(new)}/"
-    names = sorted(next(new) for _ in range(5))
+def test_paginators_and_waiters(iam: Any, unique_names: Iterator[str]) -> None:
+    path = f"/{next(unique_names)}/"
+    names = sorted(next(unique_names) for _ in range(5))
     for name in names:
         iam.create_user(UserName=name, Path=path)
         iam.get_waiter("user_exists").wait(UserName=name)
@@ -292,10 +292,10 @@ def test_paginators_and_waiters(iam: Any, new: Iterator[str]) -> None:
     assert [[one["UserName"] for one in page["Users"]] for page in pages] == [names[:2], names[2:4], names[4:]]
 
 
-def test_terraform_user_lifecycle(iam: Any, new: Iterator[str]) -> None:
+def test_terraform_user_lifecycle(iam: Any, unique_names: Iterator[str]) -> None:
     """Replays the calls of `aws_iam_user` with `force_destroy`."""
-    name = next(new)
-    other = next(new)
+    name = next(unique_names)
+    other = next(unique_names)
     iam.create_user(UserName=name, Path="/", Tags=[{"Key": "Team", "Value": "core"}])
     iam.update_user(UserName=name, NewUserName=other, NewPath="/x/")
     iam.tag_user(UserName=other, Tags=[{"Key": "team", "Value": "other"}])
@@ -323,9 +323,11 @@ def test_terraform_user_lifecycle(iam: Any, new: Iterator[str]) -> None:
         iam.get_user(UserName=other)
 
 
-def test_terraform_managed_policy_updates(iam: Any, new: Iterator[str]) -> None:
+def test_terraform_managed_policy_updates(iam: Any, unique_names: Iterator[str]) -> None:
     """Replays the calls of `aws_iam_policy` up to its sixth version."""
-    arn = iam.create_policy(PolicyName=next(new), Description="", PolicyDocument=allow("s3:*"))["Policy"]["Arn"]
+    arn = iam.create_policy(PolicyName=next(unique_names), Description="", PolicyDocument=allow("s3:*"))["Policy"][
+        "Arn"
+    ]
     assert "Description" not in iam.get_policy(PolicyArn=arn)["Policy"]
     for number in range(2, 7):
         versions = iam.list_policy_versions(PolicyArn=arn)["Versions"]
@@ -339,9 +341,9 @@ def test_terraform_managed_policy_updates(iam: Any, new: Iterator[str]) -> None:
     assert document["Statement"][0]["Action"] == "s3:Get6"
 
 
-def test_oidc_provider_instance_profile_and_account_alias(iam: Any, new: Iterator[str]) -> None:
+def test_oidc_provider_instance_profile_and_account_alias(iam: Any, unique_names: Iterator[str]) -> None:
     """The other resources that eksctl and Terraform create when they set up a cluster."""
-    host = f"{next(new)}.example.com"
+    host = f"{next(unique_names)}.example.com"
     provider = iam.create_open_id_connect_provider(
         Url=f"https://{host}:443/id/A", ClientIDList=["sts.amazonaws.com"], ThumbprintList=["a" * 40]
     )
@@ -352,8 +354,8 @@ def test_oidc_provider_instance_profile_and_account_alias(iam: Any, new: Iterato
     # AWS sends no message with this error.
     assert refusal(iam.create_open_id_connect_provider, Url=f"http://{host}") == ("InvalidInput", None)
 
-    role = next(new)
-    profile = next(new)
+    role = next(unique_names)
+    profile = next(unique_names)
     iam.create_role(RoleName=role, AssumeRolePolicyDocument=json.dumps(TRUST))
     iam.create_instance_profile(InstanceProfileName=profile)
     iam.add_role_to_instance_profile(InstanceProfileName=profile, RoleName=role)
@@ -361,7 +363,7 @@ def test_oidc_provider_instance_profile_and_account_alias(iam: Any, new: Iterato
     assert [
         one["RoleName"] for one in iam.get_instance_profile(InstanceProfileName=profile)["InstanceProfile"]["Roles"]
     ] == [role]
-    iam.create_account_alias(AccountAlias=next(new))
+    iam.create_account_alias(AccountAlias=next(unique_names))
     assert len(iam.list_account_aliases()["AccountAliases"]) == 1
     assert iam.get_account_summary()["SummaryMap"]["UsersQuota"] == 5000
     roles = [
@@ -385,7 +387,7 @@ def test_simulator_matches_the_servers_decisions(iam: Any, user: str) -> None:
 
 
 @LONG
-def test_aws_cli_manages_users(node: Node, new: Iterator[str], tmp_path: Path) -> None:
+def test_aws_cli_manages_users(node: Node, unique_names: Iterator[str], tmp_path: Path) -> None:
     def aws(*arguments: str) -> dict:
         done = subprocess.run(
             [str(Path(sys.executable).with_name("aws")), "iam", *arguments, "--output", "json"],
@@ -398,7 +400,7 @@ def test_aws_cli_manages_users(node: Node, new: Iterator[str], tmp_path: Path) -
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout) if done.stdout else {}
 
-    name = next(new)
+    name = next(unique_names)
     assert aws("create-user", "--user-name", name, "--tags", "Key=a,Value=b c+d")["User"]["Tags"] == [
         {"Key": "a", "Value": "b c+d"}
     ]
@@ -410,9 +412,9 @@ def test_aws_cli_manages_users(node: Node, new: Iterator[str], tmp_path: Path) -
     assert name in [one["UserName"] for one in aws("list-users")["Users"]]
 
 
-def test_identities_survive_a_restart(own_node: Node, new: Iterator[str]) -> None:
+def test_identities_survive_a_restart(own_node: Node, unique_names: Iterator[str]) -> None:
     iam = client(own_node, "iam")
-    name = next(new)
+    name = next(unique_names)
     iam.create_user(UserName=name)
     key = iam.create_access_key(UserName=name)["AccessKey"]
     iam.put_user_policy(UserName=name, PolicyName="all", PolicyDocument=allow("*"))

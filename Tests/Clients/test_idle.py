@@ -17,7 +17,7 @@ from support.cluster import Cluster
 from support.debian import find_promtool
 from support.functions import call
 from support.node import REPOSITORY, new_token
-from support.runner import Account, running
+from support.runner import Account, running_runner
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -28,7 +28,7 @@ POLLS = 'service="conclave",operation="ReceiveInvocations"'
 
 def test_empty_polls_are_counted_but_neither_recorded_nor_timed(make_node, tmp_path):
     node = make_node(options=WATCHED).start()
-    with running(node, tmp_path):
+    with running_runner(node, tmp_path):
         wait_for(
             lambda: metrics(node)[f'conclave_requests_total{{{POLLS},outcome="ok"}}'] >= 2, 30, "two polls", every=0.2
         )
@@ -102,7 +102,7 @@ def test_idle_cluster_with_a_runner_fires_no_alert(tmp_path):
 
     cluster = Cluster(tmp_path, options=WATCHED)
     try:
-        with running(cluster.start(), tmp_path), open(tmp_path / "prometheus.log", "wb") as log:
+        with running_runner(cluster.start(), tmp_path), open(tmp_path / "prometheus.log", "wb") as log:
             targets = [(node.data / "ops-address").read_text().strip() for node in cluster.nodes]
             (tmp_path / "prometheus.yml").write_text(
                 yaml.safe_dump(

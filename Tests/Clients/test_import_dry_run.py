@@ -60,7 +60,7 @@ def state(node: Node) -> dict[str, dict]:
     }
 
 
-def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, str]:
+def checked_dry_run(node: Node, *arguments: object, **environment: str) -> dict[str, str]:
     """Runs a dry run and the real import, checks that they agree, and returns the dry run's results."""
     before = state(node)
     dry_status, dry = run_import(node, *arguments, "--dry-run", **environment)
@@ -78,19 +78,19 @@ def predicted(node: Node, *arguments: object, **environment: str) -> dict[str, s
 def test_dry_run_predicts_permission_and_limit_errors_for_a_file(own_node: Node, tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
     file.write_text(json.dumps({"a": new_value()}))
-    assert "secretsmanager:CreateSecret" in predicted(own_node, "json", file, **user(own_node, *READ))["a"]
+    assert "secretsmanager:CreateSecret" in checked_dry_run(own_node, "json", file, **user(own_node, *READ))["a"]
     creator = user(own_node, *READ, "CreateSecret")
-    assert predicted(own_node, "json", file, **creator) == {"a": "created"}
+    assert checked_dry_run(own_node, "json", file, **creator) == {"a": "created"}
     file.write_text(json.dumps({"a": new_value()}))
-    assert "secretsmanager:PutSecretValue" in predicted(own_node, "json", file, "--overwrite", **creator)["a"]
-    assert predicted(own_node, "json", file, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {
+    assert "secretsmanager:PutSecretValue" in checked_dry_run(own_node, "json", file, "--overwrite", **creator)["a"]
+    assert checked_dry_run(own_node, "json", file, "--overwrite", **user(own_node, *READ, "PutSecretValue")) == {
         "a": "overwritten"
     }
 
     file.write_text(
         json.dumps({"rds!db": "x", "longest": "ü" * 32_768, "longer": "ü" * 32_769, "n" * 512: "x", "n" * 513: "x"})
     )
-    secrets = predicted(own_node, "json", file)
+    secrets = checked_dry_run(own_node, "json", file)
     assert [result.split()[0] for result in secrets.values()] == ["refused", "created", "refused", "created", "refused"]
 
 
@@ -110,7 +110,7 @@ def test_dry_run_predicts_permissions_for_tags_labels_and_history(
     command, keys = from_aws(source, tmp_path)
 
     def run(*actions: str, options: tuple = ()) -> dict[str, str]:
-        return predicted(own_node, *command, *options, **keys, **user(own_node, *READ, "CreateSecret", *actions))
+        return checked_dry_run(own_node, *command, *options, **keys, **user(own_node, *READ, "CreateSecret", *actions))
 
     secrets = run()
     assert (
@@ -145,14 +145,17 @@ def test_importing_history_needs_one_free_label(own_node: Node, make_node: Calla
         there.put_secret_value(SecretId=name, SecretString="4", VersionStages=[f"L{number}" for number in range(count)])
     command, keys = from_aws(source, tmp_path)
 
-    secrets = predicted(own_node, *command, "--history", **keys)
+    secrets = checked_dry_run(own_node, *command, "--history", **keys)
     assert secrets["fits"] == "created" and "21 labels" in secrets["full"] and "full" not in state(own_node)
-    assert predicted(own_node, *command, **keys)["full"] == "created"
-    assert "without --history" in predicted(own_node, *command, "--history", **keys)["full"]
+    assert checked_dry_run(own_node, *command, **keys)["full"] == "created"
+    assert "without --history" in checked_dry_run(own_node, *command, "--history", **keys)["full"]
 
     # History that is already imported needs no free label.
     there.put_secret_value(SecretId="fits", SecretString="5", VersionStages=["LAST"])
-    assert [predicted(own_node, *command, "--history", **keys)["fits"] for _ in range(2)] == ["completed", "equal"]
+    assert [checked_dry_run(own_node, *command, "--history", **keys)["fits"] for _ in range(2)] == [
+        "completed",
+        "equal",
+    ]
 
 
 def test_tag_based_deny_leaves_no_secret_without_a_value(
@@ -176,7 +179,7 @@ def test_tag_based_deny_leaves_no_secret_without_a_value(
         (user(own_node, *rights), 2),
     ):
         here.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
-        assert predicted(own_node, *command, **keys, **environment) == {"db": "created"}
+        assert checked_dry_run(own_node, *command, **keys, **environment) == {"db": "created"}
         assert (
             here.get_secret_value(SecretId="db", VersionStage="LIVE")["SecretString"] == "x"
             and len(state(own_node)["db"]) == count

@@ -76,14 +76,14 @@ class ImportResult:
     warnings: list[str]
 
 
-def saved(folder: Path, texts: list[str]) -> list[Path]:
+def write_env_files(folder: Path, texts: list[str]) -> list[Path]:
     files = [folder / f"{number}.env" for number in range(len(texts))]
     for file, text in zip(files, texts):
         file.write_bytes(text.encode() + b"\n")
     return files
 
 
-def imported(node: Node, files: list[Path], dialect: str | None = None) -> list[ImportResult]:
+def import_env_files(node: Node, files: list[Path], dialect: str | None = None) -> list[ImportResult]:
     client = node.client()
     environment = {**node.client_environment(), **OUTSIDE}
 
@@ -141,7 +141,7 @@ def agreed_values(files: list[Path]) -> list[Variables]:
 
 @LONG
 def test_without_a_dialect_lines_are_read_as_documented_or_refused(node: Node, tmp_path: Path) -> None:
-    results = imported(node, saved(tmp_path, list(TABLE)))
+    results = import_env_files(node, write_env_files(tmp_path, list(TABLE)))
     assert {text: result.stored.get("A") for text, result in zip(TABLE, results)} == TABLE
     assert all(result.refused for result in results if "A" not in result.stored)
 
@@ -149,7 +149,7 @@ def test_without_a_dialect_lines_are_read_as_documented_or_refused(node: Node, t
 def test_table_matches_the_values_that_all_parsers_agree_on(tmp_path: Path) -> None:
     common = {
         text: variables["A"]
-        for text, variables in zip(TABLE, agreed_values(saved(tmp_path, list(TABLE))))
+        for text, variables in zip(TABLE, agreed_values(write_env_files(tmp_path, list(TABLE))))
         if "A" in variables
     }
     # Two exceptions: the manual says that the first is refused, and the second is a mistake however parsers read it.
@@ -163,9 +163,9 @@ def test_table_matches_the_values_that_all_parsers_agree_on(tmp_path: Path) -> N
 @LONG
 def test_with_a_dialect_lines_match_that_parser_or_are_refused(node: Node, tmp_path: Path, dialect: str) -> None:
     texts = list({**TABLE, **REQUIRED[dialect]})
-    files = saved(tmp_path, texts)
+    files = write_env_files(tmp_path, texts)
     theirs = READERS[dialect](files)
-    results = imported(node, files, dialect)
+    results = import_env_files(node, files, dialect)
     assert differences(texts, results, theirs) == []
     assert {
         text: result.stored.get("A") for text, result in zip(texts, results) if text in REQUIRED[dialect]
@@ -210,9 +210,9 @@ def random_file(chance: random.Random) -> str:
 def test_random_files_match_the_reference_parsers(node: Node, tmp_path: Path, dialect: str | None) -> None:
     rng = random.Random(1)
     texts = [random_file(rng) for _ in range(10)]
-    files = saved(tmp_path, texts)
+    files = write_env_files(tmp_path, texts)
     theirs = READERS[dialect](files) if dialect else agreed_values(files)
-    results = imported(node, files, dialect)
+    results = import_env_files(node, files, dialect)
     assert sum(len(result.stored) for result in results) > 5 * len(texts)
     if dialect:
         assert differences(texts, results, theirs) == []
@@ -251,7 +251,7 @@ def test_multiline_value_is_not_truncated_or_parsed_as_names(node: Node, tmp_pat
         # A shell reads three quotation marks as an empty string followed by a quoted one.
         values.append('"""\ns3c=v\n"""')
     text = "\n\n".join(f"Y{number}=y\nA{number}={value}" for number, value in enumerate(values))
-    [result] = imported(node, saved(tmp_path, [text + "\n\nZ=z"]), dialect)
+    [result] = import_env_files(node, write_env_files(tmp_path, [text + "\n\nZ=z"]), dialect)
     assert result.stored == {"Z": "z", **{f"Y{number}": "y" for number in range(len(values))}}
     assert [name for name in result.refused if not name.startswith("line ")] == [
         f"A{number}" for number in range(len(values))
@@ -263,8 +263,8 @@ def test_multiline_value_is_not_truncated_or_parsed_as_names(node: Node, tmp_pat
 
 @pytest.mark.parametrize("dialect", ["shell", "sops"])
 def test_multiline_value_with_crlf_is_not_parsed_as_names(node: Node, tmp_path: Path, dialect: str) -> None:
-    for result in imported(
-        node, saved(tmp_path, ["A=QUJDREVGR0hJSktM\r\nc2VjZw==\r", "A={\r\nc2VjZw=v\r\n}\r"]), dialect
+    for result in import_env_files(
+        node, write_env_files(tmp_path, ["A=QUJDREVGR0hJSktM\r\nc2VjZw==\r", "A={\r\nc2VjZw=v\r\n}\r"]), dialect
     ):
         assert "A" in result.refused and "c2VjZw" not in result.printed
 
@@ -272,7 +272,9 @@ def test_multiline_value_with_crlf_is_not_parsed_as_names(node: Node, tmp_path: 
 @pytest.mark.parametrize("dialect", [None, "shell"])
 def test_single_line_command_does_not_start_a_here_document(node: Node, tmp_path: Path, dialect: str | None) -> None:
     commands = ["$(base64 -d <<< eHl6)", "$((1<<4))", "$(echo '<<b')"]
-    for result in imported(node, saved(tmp_path, [f"B=old\nA={command}\nB=new\nC=1" for command in commands]), dialect):
+    for result in import_env_files(
+        node, write_env_files(tmp_path, [f"B=old\nA={command}\nB=new\nC=1" for command in commands]), dialect
+    ):
         assert result.stored == ({"B": "new", "C": "1"} if dialect else {"C": "1"}) and "A" in result.refused
 
 
@@ -283,8 +285,8 @@ def test_variable_reassigned_in_skipped_lines_is_refused(node: Node, tmp_path: P
         "  export B=new",
         *{"shell": ["C=1 B+=new"], "node": ["B = new"], "compose": ["B: new"]}.get(dialect or "", []),
     ]
-    for result in imported(
-        node, saved(tmp_path, [f"B=old\nA=pw{{\n{line}\ns3c=v\n}}\nZ=z" for line in lines]), dialect
+    for result in import_env_files(
+        node, write_env_files(tmp_path, [f"B=old\nA=pw{{\n{line}\ns3c=v\n}}\nZ=z" for line in lines]), dialect
     ):
         assert (
             result.stored == {"Z": "z"} and list(result.refused) == ["B", "A"] and "up to line 5" in result.refused["A"]
@@ -301,7 +303,7 @@ def test_shell_code_that_may_set_variables_blocks_all_variables(node: Node, tmp_
         "B=$(c\ns3c=v)",
         "B='c",
     ]
-    for result in imported(node, saved(tmp_path, [f"A=1\n{code}\nZ=z" for code in codes]), "shell"):
+    for result in import_env_files(node, write_env_files(tmp_path, [f"A=1\n{code}\nZ=z" for code in codes]), "shell"):
         assert (
             not result.stored
             and "line 2 may change it" in result.refused["A"]
@@ -315,7 +317,9 @@ def test_a_reference_that_is_kept_as_text_gets_a_warning(node: Node, tmp_path: P
         'B=b\nA="x $B"': ["A"], "B=${X}\nA=$B": ["A"], "B=b\nA=$B\nC=$A": ["A", "C"], "A=$B\nB=b\nA=$B": ["A"],
         "B=b\nA='$B'": [], "A=$B\nB=b": [], "A=$A": [], "B=b\nA=$Bc$OUTSIDE": [], "B=b\nA=c # $B": [], "B=b\nA=$B${B}": [],
     }  # fmt: skip
-    url, *results = imported(node, saved(tmp_path, ["HOST=h\nPW=abc\nURL=postgres://u:$PW@$HOST/x", *warned]))
+    url, *results = import_env_files(
+        node, write_env_files(tmp_path, ["HOST=h\nPW=abc\nURL=postgres://u:$PW@$HOST/x", *warned])
+    )
     assert url.status == 0 and url.stored["URL"] == "postgres://u:$PW@$HOST/x" and "kept" not in url.printed
     assert url.warnings == [
         "Warning: URL has a reference to an earlier variable, which was kept as text; to "
@@ -333,7 +337,7 @@ def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(
     texts = [text, text.replace('"', "'"), text.replace("\n", "\r\n"), text.replace("1\nB=", "'1'\nno name=")]
     if dialect is None:
         texts += [f'A=1\nB="oops\nC={value}\nD=4"\nE=5' for value in ("${A}", r"\t")]
-    *results, one_line = imported(node, saved(tmp_path, [*texts, 'A="b\nc"\nB="b"c']), dialect)
+    *results, one_line = import_env_files(node, write_env_files(tmp_path, [*texts, 'A="b\nc"\nB="b"c']), dialect)
     for result in results:
         [reason] = result.refused.values()
         assert result.stored == {"A": "1", "E": "5"} and "--dialect" not in reason and "oops" not in result.printed
@@ -342,29 +346,31 @@ def test_unclosed_quote_is_refused_and_the_skipped_lines_are_reported(
 
 
 def test_shell_value_between_stray_quotes_is_refused_with_its_line_range(node: Node, tmp_path: Path) -> None:
-    [result] = imported(node, saved(tmp_path, ["A=1\nB=it's\nC=3\nD=that's all\nE=5"]), "shell")
+    [result] = import_env_files(node, write_env_files(tmp_path, ["A=1\nB=it's\nC=3\nD=that's all\nE=5"]), "shell")
     assert result.stored == {"A": "1", "E": "5"} and "Lines 2 to 4 were not read" in result.refused["B"]
 
 
 def test_uncertain_variable_is_refused_with_the_line_that_caused_it(node: Node, tmp_path: Path) -> None:
     texts = ["A=1\n\nSPACED = hello\nB=2\ntwo words\n\nAPOS=it's\nZ=z", "A=1\nAPOS=it's\nZ='(z)'", 'A="b\nc"\nunset A']
-    mixed, shifted, code = imported(node, saved(tmp_path, texts), "shell")
+    mixed, shifted, code = import_env_files(node, write_env_files(tmp_path, texts), "shell")
     assert "line 7 may change it: that line may lack a closing quotation mark" in mixed.refused["A"]
     assert "because lines 3 and 5 cannot be read" in mixed.refused["line 4"]
     assert "line 2 may change it: that line may lack a closing quotation mark" in shifted.refused["A"]
     assert "line 3 may change it: that line is shell code" in code.refused["A"]
-    [closed] = imported(node, saved(tmp_path, ["A=1\n\ntwo words\nB=b'"]))
+    [closed] = import_env_files(node, write_env_files(tmp_path, ["A=1\n\ntwo words\nB=b'"]))
     assert "because line 3 cannot be read" in closed.refused["line 4"]
 
 
 def test_nested_references_cannot_exhaust_memory(node: Node, tmp_path: Path) -> None:
-    [result] = imported(node, saved(tmp_path, ["A=0123456789\n" + "A=${A}${A}\n" * 100 + "Z=z"]), "compose")
+    [result] = import_env_files(
+        node, write_env_files(tmp_path, ["A=0123456789\n" + "A=${A}${A}\n" * 100 + "Z=z"]), "compose"
+    )
     assert result.stored == {"Z": "z"} and list(result.refused) == ["A"]
 
 
 def test_sops_dialect_treats_quotes_and_hash_signs_literally(node: Node, tmp_path: Path) -> None:
-    [result] = imported(
-        node, saved(tmp_path, ['#comment\nA=pa ss #1\nB="q"\nC=two\\nlines\nD= ${B} \\t \nprod/e=f']), "sops"
+    [result] = import_env_files(
+        node, write_env_files(tmp_path, ['#comment\nA=pa ss #1\nB="q"\nC=two\\nlines\nD= ${B} \\t \nprod/e=f']), "sops"
     )
     assert result.stored == {"A": "pa ss #1", "B": '"q"', "C": "two\nlines", "D": " ${B} \\t ", "prod/e": "f"}
 
@@ -375,10 +381,10 @@ def test_byte_order_marks_utf16_and_crlf_are_handled(node: Node, tmp_path: Path,
     text = "A=ü\n# c\nB=b\n"
     forms = [text.encode(form) for form in ("utf-8-sig", "utf-16", "utf-16-be")]
     forms += ["A=ü\n".encode("utf-8-sig") + "B=b".encode("utf-8-sig"), text.replace("\n", "\r\n").encode()]
-    files = saved(tmp_path, [""] * len(forms))
+    files = write_env_files(tmp_path, [""] * len(forms))
     for file, form in zip(files, forms):
         file.write_bytes(form)
-    results = imported(node, files, dialect)
+    results = import_env_files(node, files, dialect)
     if dialect in ("shell", "sops"):
         # These two dialects would keep the carriage return in the value, which is never intended.
         assert "Unix line ends" in results.pop().refused["A"]

@@ -13,13 +13,24 @@ import pytest
 from botocore.config import Config
 
 from harness.sessions import new_client
-from support.identities import as_somebody
-from support.keys import neighbour, outcome
+from support.identities import client_with_credentials
+from support.keys import new_account_root, outcome
 from support.marks import LONG
 from support.moto import moto_server
 from support.node import MARKER, Node
 from support.operator import conclave
-from support.parameters import User, described, get, history, new_path, parameter_policy, put, statement, tag_list, tags
+from support.parameters import (
+    User,
+    describe_parameter,
+    get,
+    history,
+    new_path,
+    parameter_policy,
+    put,
+    statement,
+    tag_list,
+    tags,
+)
 
 pytestmark = pytest.mark.about("import", "parameterstore")
 
@@ -32,7 +43,7 @@ class Source:
     ca_file: str
     keys: Path
 
-    def take(self, *options: str, **variables: str) -> dict[str, str]:
+    def run_import(self, *options: str, **variables: str) -> dict[str, str]:
         """Runs the import. Returns each parameter's result, keyed by the last segment of its name."""
         done = conclave(
             "import",
@@ -74,10 +85,10 @@ def ssm(node: Node) -> Any:
 
 @pytest.fixture
 def source(node: Node, tmp_path: Path) -> Source:
-    key = neighbour(node).credentials
+    key = new_account_root(node).credentials
     return Source(
         node,
-        as_somebody(node, key, "ssm"),
+        client_with_credentials(node, key, "ssm"),
         node.endpoint,
         node.ca_file,
         profile(tmp_path, key["AccessKeyId"], key["SecretAccessKey"]),
@@ -123,14 +134,16 @@ def test_history_labels_and_tags_are_imported_from_moto(node, ssm, tmp_path):
         source = Source(node, aws, endpoint, ca_file, profile(tmp_path, "AKIAMOTO", "moto"))
 
         assert (
-            list(source.take("--dry-run").values()) == ["created"] * 12
+            list(source.run_import("--dry-run").values()) == ["created"] * 12
             and outcome(ssm.get_parameter, Name=names[0]) == "ParameterNotFound"
         )
-        assert list(source.take().values()) == ["created"] * 12
+        assert list(source.run_import().values()) == ["created"] * 12
         for name in names[:3]:
             assert (contents(ssm, name), tags(ssm, name)) == (contents(aws, name), tags(aws, name))
-        assert get(ssm, f"{names[0]}:stable")["Version"] == 2 and described(ssm, names[1])["Tier"] == "Advanced"
-        assert list(source.take().values()) == ["equal"] * 12
+        assert (
+            get(ssm, f"{names[0]}:stable")["Version"] == 2 and describe_parameter(ssm, names[1])["Tier"] == "Advanced"
+        )
+        assert list(source.run_import().values()) == ["equal"] * 12
 
 
 def test_second_run_imports_new_versions_and_labels(ssm, source):
@@ -148,25 +161,26 @@ def test_second_run_imports_new_versions_and_labels(ssm, source):
         Policies=policies,
     )
     there.label_parameter_version(Name=name, Labels=["live"])
-    assert source.take() == {"a": "created"}
+    assert source.run_import() == {"a": "created"}
     assert all(
-        described(ssm, name)[member] == described(there, name)[member] for member in ("Policies", "DataType", "Tier")
+        describe_parameter(ssm, name)[member] == describe_parameter(there, name)[member]
+        for member in ("Policies", "DataType", "Tier")
     )
 
     put(there, name, Type="SecureString", DataType="text", AllowedPattern="", Description="", Policies="[{}]")
     there.label_parameter_version(Name=name, Labels=["next"])
-    assert source.take() == {"a": "completed"}
-    assert contents(ssm, name) == contents(there, name) and described(ssm, name)["Policies"] == []
+    assert source.run_import() == {"a": "completed"}
+    assert contents(ssm, name) == contents(there, name) and describe_parameter(ssm, name)["Policies"] == []
 
     there.label_parameter_version(Name=name, Labels=["live"])
-    assert source.take()["a"].startswith("different has another value in the cluster (label live)")
-    assert source.take("--overwrite") == {"a": "overwritten"} and contents(ssm, name) == contents(there, name)
+    assert source.run_import()["a"].startswith("different has another value in the cluster (label live)")
+    assert source.run_import("--overwrite") == {"a": "overwritten"} and contents(ssm, name) == contents(there, name)
 
 
 def test_string_list_is_imported_with_its_item_pattern(ssm, source):
     name = f"{new_path()}/ports"
     put(source.ssm, name, Type="StringList", Value="80,443", AllowedPattern="^[0-9]+$")
-    assert source.take() == {"ports": "created"} and contents(ssm, name) == contents(source.ssm, name)
+    assert source.run_import() == {"ports": "created"} and contents(ssm, name) == contents(source.ssm, name)
 
 
 def test_parameter_with_its_own_history_is_kept_unless_overwritten(ssm, source):
@@ -178,18 +192,18 @@ def test_parameter_with_its_own_history_is_kept_unless_overwritten(ssm, source):
     own = put(ssm, f"{path}/other")
     put(there, f"{path}/same")
     put(ssm, f"{path}/same", Value=put(there, f"{path}/same"))
-    found = source.take()
+    found = source.run_import()
     assert found["same"] == "equal" and found["other"].startswith(
         "different has another value in the cluster (newest version, label old)"
     )
     assert get(ssm, f"{path}/other")["Value"] == own
-    assert source.take("--overwrite") == {"other": "overwritten", "same": "equal"}
+    assert source.run_import("--overwrite") == {"other": "overwritten", "same": "equal"}
     assert [(one["Value"], one["Labels"]) for one in history(ssm, f"{path}/other")] == [
         (own, []),
         (old, ["old"]),
         (new, []),
     ]
-    assert set(source.take().values()) == {"equal"}
+    assert set(source.run_import().values()) == {"equal"}
 
 
 def test_dry_run_predicts_missing_permissions_and_a_later_run_completes(node, ssm, source):
@@ -198,14 +212,16 @@ def test_dry_run_predicts_missing_permissions_and_a_later_run_completes(node, ss
     put(source.ssm, name)
     source.ssm.label_parameter_version(Name=name, Labels=["live"])
     no_labels = User(node, statement("Allow", "GetParameterHistory PutParameter"))
-    assert "ssm:LabelParameterVersion" in source.take("--dry-run", **no_labels.variables)["a"]
+    assert "ssm:LabelParameterVersion" in source.run_import("--dry-run", **no_labels.variables)["a"]
     no_overwrite = User(
         node, statement("Allow", "*"), statement("Deny", "PutParameter", StringEquals={"ssm:Overwrite": "true"})
     )
-    assert "ssm:PutParameter" in source.take("--dry-run", **no_overwrite.variables)["a"]
+    assert "ssm:PutParameter" in source.run_import("--dry-run", **no_overwrite.variables)["a"]
     assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound"
-    assert source.take(**no_overwrite.variables)["a"].startswith("refused is left with an old value as its newest")
-    assert source.take() == {"a": "completed"} and contents(ssm, name) == contents(source.ssm, name)
+    assert source.run_import(**no_overwrite.variables)["a"].startswith(
+        "refused is left with an old value as its newest"
+    )
+    assert source.run_import() == {"a": "completed"} and contents(ssm, name) == contents(source.ssm, name)
 
 
 @LONG
@@ -214,5 +230,5 @@ def test_version_numbers_are_kept_when_the_source_dropped_old_versions(ssm, sour
     for _ in range(105):
         put(source.ssm, name)
     source.ssm.label_parameter_version(Name=name, ParameterVersion=6, Labels=["oldest"])
-    assert source.take() == {"a": "created"} and contents(ssm, name) == contents(source.ssm, name)
-    assert source.take() == {"a": "equal"}
+    assert source.run_import() == {"a": "created"} and contents(ssm, name) == contents(source.ssm, name)
+    assert source.run_import() == {"a": "equal"}

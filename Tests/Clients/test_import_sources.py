@@ -41,7 +41,7 @@ def error_for(node: Node, kind: str, file: Path, content: bytes) -> str:
     return refusal(conclave("import", kind, file, "--prefix", new_name(), **node.client_environment()))
 
 
-def piped(node: Node, content: bytes, *arguments: str) -> subprocess.CompletedProcess:
+def import_from_stdin(node: Node, content: bytes, *arguments: str) -> subprocess.CompletedProcess:
     return subprocess.run(
         [executable(), "import", *arguments, "-"],
         env=node.client_environment(),
@@ -99,7 +99,7 @@ def test_reference_to_an_encrypted_value_is_refused_unless_allowed(
 @pytest.mark.parametrize("kind", ["env", "json"])
 def test_empty_standard_input_fails_the_import(node: Node, kind: str) -> None:
     for content in (b"", b"\n", b"\xef\xbb\xbf\r\n"):
-        done = piped(node, content, kind)
+        done = import_from_stdin(node, content, kind)
         assert done.returncode == 1 and b"standard input is empty" in done.stderr
 
 
@@ -119,7 +119,7 @@ def test_javascript_only_json_syntax_is_refused_with_the_cause(node: Node, tmp_p
 def test_json_numbers_are_stored_as_written(node: Node, name: str) -> None:
     numbers = {"a": "-0", "b": '{"c":[-0.0,1E+1000]}', "d": "1234567890" * 10}
     assert (
-        piped(
+        import_from_stdin(
             node, ("{" + ",".join(f'"{name}/{key}": {text}' for key, text in numbers.items()) + "}").encode(), "json"
         ).returncode
         == 0
@@ -168,7 +168,7 @@ def test_real_sops_and_age_files_are_refused_until_decrypted(node: Node, tmp_pat
 
     (tmp_path / "secrets.env").write_bytes(forms["dotenv"])
     for form, arguments in (("dotenv", ["env", "--dialect", "sops"]), ("json", ["json"])):
-        done = piped(
+        done = import_from_stdin(
             node,
             run("sops", "decrypt", "--output-type", form, "secrets.env"),
             *arguments,

@@ -12,11 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from support.company import certify, key_of
+from support.company import create_certificate, key_path
 from support.marks import LONG
 from support.node import MARKER, Node, new_name
 from support.stages import versions
-from support.vault import DENIED, Import, Vault, serving
+from support.vault import DENIED, Import, Vault, running_vault
 
 pytestmark = pytest.mark.about("import")
 
@@ -27,17 +27,17 @@ Importer = Callable[..., Import]
 
 @pytest.fixture(scope="module")
 def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return certify(tmp_path_factory.mktemp("company"), "root")
+    return create_certificate(tmp_path_factory.mktemp("company"), "root")
 
 
 @pytest.fixture(scope="module")
 def certificate(root: Path) -> Path:
-    return certify(root.parent, "vault", root, hosts=["127.0.0.1"])
+    return create_certificate(root.parent, "vault", root, hosts=["127.0.0.1"])
 
 
 @pytest.fixture
 def vault(certificate: Path) -> Iterator[Vault]:
-    with serving(certificate) as server:
+    with running_vault(certificate) as server:
         server.secrets = {"app": [VALUE], "app/db": [VALUE], "app/web/key": [VALUE], "top": [VALUE]}
         yield server
 
@@ -52,7 +52,7 @@ def importer(node: Node, prefix: str, vault: Vault, root: Path) -> Importer:
     return partial(Import, node, prefix, VAULT_ADDR=vault.url, VAULT_CACERT=root)
 
 
-def all_are(result: str, vault: Vault) -> tuple[int, dict[str, str]]:
+def uniform_outcome(result: str, vault: Vault) -> tuple[int, dict[str, str]]:
     return 0, dict.fromkeys(vault.secrets, result)
 
 
@@ -72,31 +72,31 @@ def test_values_and_tags_are_imported_and_failures_are_reported_by_name(
     assert sm.get_secret_value(SecretId=prefix + "app/web/key")["SecretString"] == TEXT
     assert sm.describe_secret(SecretId=prefix + "top")["Tags"] == [{"Key": "owner", "Value": "ops"}]
     assert "permission denied" in importer(VAULT_TOKEN="wrong").secrets["kv/"]
-    assert "without TLS" in importer(VAULT_ADDR=vault.url.replace("https", "http")).said
+    assert "without TLS" in importer(VAULT_ADDR=vault.url.replace("https", "http")).stderr
 
 
 def test_import_from_a_kv_version_1_engine(importer: Importer, vault: Vault, sm, prefix: str) -> None:
     vault.secrets["data/x"] = [{"data": VALUE, "metadata": {"version": 7}}]
-    assert importer("--mount", "old", "--history").outcome == all_are("created", vault)
+    assert importer("--mount", "old", "--history").outcome == uniform_outcome("created", vault)
     assert sm.get_secret_value(SecretId=prefix + "top")["SecretString"] == TEXT
     assert json.loads(sm.get_secret_value(SecretId=prefix + "data/x")["SecretString"]) == vault.secrets["data/x"][0]
 
 
 def test_only_a_kv_engine_is_read(importer: Importer, vault: Vault) -> None:
-    assert "an engine of type database" in importer("--mount", "db").said and vault.asked == [
+    assert "an engine of type database" in importer("--mount", "db").stderr and vault.requests == [
         "/v1/sys/internal/ui/mounts/db"
     ]
-    assert "give --mount kv --folder app" in importer("--mount", "kv/app").said
+    assert "give --mount kv --folder app" in importer("--mount", "kv/app").stderr
     # Simulate a gateway that passes only the engine's paths.
     vault.intercept = lambda path: (404, b"no such route") if "/sys/" in path else None
-    assert importer().outcome == all_are("created", vault)
+    assert importer().outcome == uniform_outcome("created", vault)
 
 
 def test_deleted_keys_are_skipped(importer: Importer, vault: Vault) -> None:
-    whole = all_are("created", vault)
+    whole = uniform_outcome("created", vault)
     vault.secrets |= {"deleted": [VALUE, None], "only-metadata": []}
     run = importer()
-    assert run.outcome == whole and "Skipped 2 of 6 keys" in run.said
+    assert run.outcome == whole and "Skipped 2 of 6 keys" in run.stderr
     vault.intercept = lambda path: (404, b"<h1>Not Found</h1>") if path.endswith("/top") else None
     assert importer().secrets["top"] == "refused cannot be read there: status 404"
 
@@ -142,7 +142,7 @@ def test_a_dry_run_refuses_a_reserved_tag(importer: Importer, vault: Vault) -> N
 
 def test_vault_address_may_include_a_path(importer: Importer, vault: Vault) -> None:
     vault.base = "/tools/vault"
-    assert importer(VAULT_ADDR=f"{vault.url}/tools/vault/").outcome == all_are("created", vault)
+    assert importer(VAULT_ADDR=f"{vault.url}/tools/vault/").outcome == uniform_outcome("created", vault)
     vault.intercept = lambda _: (200, b"<html>Sign in</html>")
     assert "is the address that of Vault's API?" in importer().secrets["kv/"]
 
@@ -151,19 +151,22 @@ def test_redirects_are_followed_only_to_https_and_the_same_secret(
     importer: Importer, vault: Vault, certificate: Path, tmp_path: Path
 ) -> None:
     vault.secrets["a@b"] = [VALUE]
-    with serving(certificate) as standby, serving(certify(tmp_path, "stranger", hosts=["127.0.0.1"])) as stranger:
+    with (
+        running_vault(certificate) as standby,
+        running_vault(create_certificate(tmp_path, "stranger", hosts=["127.0.0.1"])) as stranger,
+    ):
 
         def through(location: Callable[[str], str]) -> Import:
-            standby.asked.clear()
+            standby.requests.clear()
             standby.intercept = lambda path: (307, b"", {"Location": location(path.replace("%40", "@"))})
             return importer(VAULT_ADDR=standby.url)
 
-        assert through(lambda path: vault.url + path).outcome == all_are("created", vault)
+        assert through(lambda path: vault.url + path).outcome == uniform_outcome("created", vault)
         run = through(lambda path: vault.url + path.replace("/data/top", "/data/app"))
         assert run.secrets["top"].endswith("redirected to another path") and run.secrets["app"] == "equal"
-        assert "only to https://" in through(lambda path: vault.url.replace("https", "http") + path).said
-        assert "more than 5 times" in through(lambda path: path).said and len(standby.asked) == 6
-        assert "is not trusted" in through(lambda path: stranger.url + path).said and not stranger.asked
+        assert "only to https://" in through(lambda path: vault.url.replace("https", "http") + path).stderr
+        assert "more than 5 times" in through(lambda path: path).stderr and len(standby.requests) == 6
+        assert "is not trusted" in through(lambda path: stranger.url + path).stderr and not stranger.requests
 
 
 def test_path_that_vault_normalizes_is_not_mistaken_for_another(importer: Importer, vault: Vault) -> None:
@@ -191,20 +194,22 @@ def test_import_waits_out_a_rate_limit_and_reports_progress(importer: Importer, 
 
     vault.intercept = limit
     run = importer()
-    assert run.outcome == all_are("created", vault) and times[2] - times[1] >= 2
-    assert "limits the rate of requests; waiting 2 s" in run.said and "Read 2 of the 3 keys found so far" in run.said
+    assert run.outcome == uniform_outcome("created", vault) and times[2] - times[1] >= 2
+    assert (
+        "limits the rate of requests; waiting 2 s" in run.stderr and "Read 2 of the 3 keys found so far" in run.stderr
+    )
 
 
 def test_second_run_imports_missing_secrets_first(importer: Importer, vault: Vault) -> None:
     def with_quota() -> Import:
-        vault.asked.clear()
+        vault.requests.clear()
         vault.intercept = lambda _: (
-            (429, {}, {"Retry-After": "86400"}) if sum("/data/" in path for path in vault.asked) > 2 else None
+            (429, {}, {"Retry-After": "86400"}) if sum("/data/" in path for path in vault.requests) > 2 else None
         )
         return importer()
 
     first = with_quota()
-    assert first.outcome == (1, {"app": "created", "app/db": "created"}) and "lasts more than an hour" in first.said
+    assert first.outcome == (1, {"app": "created", "app/db": "created"}) and "lasts more than an hour" in first.stderr
     assert with_quota().outcome == (1, {"app/web/key": "created", "top": "created"})
     vault.intercept = lambda _: None
     vault.secrets["app"].append({"changed": True})
@@ -245,12 +250,12 @@ def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(
 ) -> None:
     chain = [root]
     for number in range(5):
-        chain.append(certify(tmp_path, f"issuing-{number}", chain[-1]))
-    leaf = certify(tmp_path, "leaf", chain[-1], hosts=["127.0.0.1"])
+        chain.append(create_certificate(tmp_path, f"issuing-{number}", chain[-1]))
+    leaf = create_certificate(tmp_path, "leaf", chain[-1], hosts=["127.0.0.1"])
     pinned = tmp_path / "pinned.pem"
     pinned.write_text(leaf.read_text())
     leaf.write_text("".join(file.read_text() for file in [leaf, *chain[:0:-1]]))
-    with serving(leaf) as server:
+    with running_vault(leaf) as server:
         server.secrets = {"top": [VALUE]}
         for anchor in (root, chain[2], chain[-1], pinned):
             assert importer("--dry-run", VAULT_ADDR=server.url, VAULT_CACERT=anchor).outcome == (
@@ -259,17 +264,17 @@ def test_any_certificate_in_a_long_chain_can_be_the_trust_anchor(
             ), anchor.name
         # A certificate that merely shares an issuer with one in the chain is not a trust anchor.
         for other in (
-            certify(tmp_path, "sibling", root),
-            certify(tmp_path, "neighbour", chain[-1], hosts=["127.0.0.1"]),
+            create_certificate(tmp_path, "sibling", root),
+            create_certificate(tmp_path, "neighbour", chain[-1], hosts=["127.0.0.1"]),
         ):
-            said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other).said
+            said = importer(VAULT_ADDR=server.url, VAULT_CACERT=other).stderr
             assert "is not trusted" in said and "VAULT_CACERT" in said and "tls/ca.pem" not in said
-    with serving(certify(tmp_path, "misnamed", root, hosts=["vault.test"])) as server:
-        assert "a name that is in its certificate" in importer(VAULT_ADDR=server.url).said
+    with running_vault(create_certificate(tmp_path, "misnamed", root, hosts=["vault.test"])) as server:
+        assert "a name that is in its certificate" in importer(VAULT_ADDR=server.url).stderr
 
 
 def test_p521_server_key_works_with_tls_12(importer: Importer, root: Path, tmp_path: Path) -> None:
-    with serving(certify(tmp_path, "leaf", root, hosts=["127.0.0.1"], curve="P-521")) as server:
+    with running_vault(create_certificate(tmp_path, "leaf", root, hosts=["127.0.0.1"], curve="P-521")) as server:
         server.secrets = {"top": [VALUE]}
         server.context.maximum_version = ssl.TLSVersion.TLSv1_2
         assert importer(VAULT_ADDR=server.url).outcome == (0, {"top": "created"})
@@ -280,13 +285,13 @@ def test_ca_certificates_are_loaded_from_a_directory(
 ) -> None:
     (tmp_path / "README").write_text("no certificate")
     (tmp_path / "dangling.0").symlink_to("gone")
-    assert "has no readable file with a PEM certificate" in importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).said
-    certify(tmp_path, "other")
+    assert "has no readable file with a PEM certificate" in importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).stderr
+    create_certificate(tmp_path, "other")
     (tmp_path / "more").mkdir()
     (tmp_path / "more" / "company").symlink_to(root)
-    assert importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).outcome == all_are("created", vault)
+    assert importer(VAULT_CACERT="", VAULT_CAPATH=tmp_path).outcome == uniform_outcome("created", vault)
     (tmp_path / "link").symlink_to("more")
-    assert importer("--from-ca-bundle", tmp_path / "link").outcome == all_are("equal", vault)
+    assert importer("--from-ca-bundle", tmp_path / "link").outcome == uniform_outcome("equal", vault)
 
 
 def test_client_certificate_is_validated_and_presented(
@@ -294,10 +299,12 @@ def test_client_certificate_is_validated_and_presented(
 ) -> None:
     vault.context.load_verify_locations(root)
     vault.context.verify_mode = ssl.CERT_REQUIRED
-    client = certify(tmp_path, "client", root, hosts=["client.test"], usage="clientAuth")
-    assert "needs both" in importer(VAULT_CLIENT_CERT=client).said
+    client = create_certificate(tmp_path, "client", root, hosts=["client.test"], usage="clientAuth")
+    assert "needs both" in importer(VAULT_CLIENT_CERT=client).stderr
     assert (
         "belongs to another certificate"
-        in importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(certificate)).said
+        in importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_path(certificate)).stderr
     )
-    assert importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_of(client)).outcome == all_are("created", vault)
+    assert importer(VAULT_CLIENT_CERT=client, VAULT_CLIENT_KEY=key_path(client)).outcome == uniform_outcome(
+        "created", vault
+    )

@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 
 from support.functions import policy
-from support.keys import key_policy, let, make_key, neighbour, outcome, user
+from support.keys import allow_statement, key_policy, make_key, new_account_root, outcome, user
 from support.node import ACCOUNT, REGION, new_name
 from support.refusals import refusal, too_long, violation
 
@@ -31,7 +31,7 @@ def key(kms):
     return kms.create_key()["KeyMetadata"]["Arn"]
 
 
-def listed(kms, operation, member, **members):
+def list_all(kms, operation, member, **members):
     return [
         item
         for page in kms.get_paginator(operation).paginate(PaginationConfig={"PageSize": 2}, **members)
@@ -52,7 +52,7 @@ def test_concurrently_created_keys_all_exist(kms):
             "Description": "ü 0",
         }.items()
     )
-    arns = [key["KeyArn"] for key in listed(kms, "list_keys", "Keys")]
+    arns = [key["KeyArn"] for key in list_all(kms, "list_keys", "Keys")]
     assert len(arns) == len(set(arns)) and {key["Arn"] for key in made} < set(arns)
     kms.update_key_description(KeyId=made[0]["Arn"], Description="")
     assert kms.describe_key(KeyId=made[0]["Arn"])["KeyMetadata"]["Description"] == ""
@@ -105,7 +105,11 @@ def test_invalid_input_is_rejected(kms, key):
         (kms.create_key, {"KeySpec": "RSA_2048", "KeyUsage": "SIGN_VERIFY"}, "UnsupportedOperationException"),
         (kms.create_key, {"MultiRegion": True}, "UnsupportedOperationException"),
         (kms.create_key, {"Policy": "{"}, "MalformedPolicyDocumentException"),
-        (kms.create_key, {"Policy": key_policy(let(ACCOUNT, "kms:*", Sid="x" * 32768))}, "LimitExceededException"),
+        (
+            kms.create_key,
+            {"Policy": key_policy(allow_statement(ACCOUNT, "kms:*", Sid="x" * 32768))},
+            "LimitExceededException",
+        ),
         (kms.list_keys, {"Marker": "other"}, "InvalidMarkerException"),
         (kms.retire_grant, {"GrantToken": "other"}, "InvalidGrantTokenException"),
         (
@@ -134,7 +138,7 @@ def test_invalid_input_is_rejected(kms, key):
 def test_largest_key_fits_into_the_raft_log(kms):
     tags = [{"TagKey": chr(0x1D400 + number) * 128, "TagValue": "𝄞" * 256} for number in range(50)]
     key = kms.create_key(Description="𝄞" * 8192, Tags=tags, Policy=key_policy().ljust(131072))["KeyMetadata"]["Arn"]
-    assert listed(kms, "list_resource_tags", "Tags", KeyId=key) == tags
+    assert list_all(kms, "list_resource_tags", "Tags", KeyId=key) == tags
     with refusal("TagException", "Too many tags"):
         kms.tag_resource(KeyId=key, Tags=[{"TagKey": "more", "TagValue": ""}])
     kms.tag_resource(KeyId=key, Tags=[{**tags[0], "TagValue": "new"}])
@@ -204,7 +208,7 @@ def test_each_rotation_adds_new_material_and_keeps_the_old(kms, key):
         assert outcome(kms.rotate_key_on_demand, KeyId=key) == ("ok" if number < 25 else "LimitExceededException")
     materials = [
         row["KeyMaterialId"]
-        for row in listed(kms, "list_key_rotations", "Rotations", KeyId=key, IncludeKeyMaterial="ALL_KEY_MATERIAL")
+        for row in list_all(kms, "list_key_rotations", "Rotations", KeyId=key, IncludeKeyMaterial="ALL_KEY_MATERIAL")
     ]
     assert [kms.decrypt(CiphertextBlob=blob)["KeyMaterialId"] for blob in blobs] == materials and len(
         set(materials)
@@ -243,11 +247,11 @@ def test_a_managed_key_is_listed_and_read_only(kms, key, alias):
     assert all(
         kms.describe_key(KeyId=given)["KeyMetadata"] == shown for given in (managed, shown["Arn"], f"{HERE}:{alias}")
     )
-    assert [row["AliasName"] for row in listed(kms, "list_aliases", "Aliases") if row["TargetKeyId"] == managed] == [
+    assert [row["AliasName"] for row in list_all(kms, "list_aliases", "Aliases") if row["TargetKeyId"] == managed] == [
         alias
     ]
     assert [row["AliasName"] for row in kms.list_aliases(KeyId=managed)["Aliases"]] == [alias]
-    assert [row["KeyArn"] for row in listed(kms, "list_keys", "Keys") if row["KeyId"] == managed] == [shown["Arn"]]
+    assert [row["KeyArn"] for row in list_all(kms, "list_keys", "Keys") if row["KeyId"] == managed] == [shown["Arn"]]
     assert json.loads(kms.get_key_policy(KeyId=managed)["Policy"])["Id"].startswith("auto-" + alias.rpartition("/")[2])
     assert kms.list_grants(KeyId=managed)["Grants"] == kms.list_resource_tags(KeyId=managed)["Tags"] == []
     assert outcome(kms.get_key_rotation_status, KeyId=managed) == "ok"
@@ -274,7 +278,7 @@ def test_a_managed_key_is_listed_and_read_only(kms, key, alias):
 def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
     ann = user(node)
     bob = user(node, "kms:*")
-    key = make_key(node, let(bob.arn, "kms:Decrypt", Effect="Deny"))
+    key = make_key(node, allow_statement(bob.arn, "kms:Decrypt", Effect="Deny"))
     blob = kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     for caller, reason in [
         (ann, "because no identity-based policy allows the kms:Decrypt action"),
@@ -287,7 +291,7 @@ def test_a_denied_decrypt_names_the_key_only_in_its_own_account(node, kms):
     with refusal(
         DENIED, containing=["on the resource associated with this ciphertext because the resource does not exist"]
     ):
-        neighbour(node).kms.decrypt(CiphertextBlob=blob)
+        new_account_root(node).kms.decrypt(CiphertextBlob=blob)
 
 
 def test_key_policy_takes_precedence(node, kms, key):
@@ -301,8 +305,8 @@ def test_key_policy_takes_precedence(node, kms, key):
     with refusal(
         "MalformedPolicyDocumentException", "Policy contains a statement with one or more invalid principals."
     ):
-        kms.put_key_policy(KeyId=key, Policy=key_policy(let(ann.arn + "x", "kms:*")))
-    only_ann = policy(let(ann.arn, "kms:DescribeKey"))
+        kms.put_key_policy(KeyId=key, Policy=key_policy(allow_statement(ann.arn + "x", "kms:*")))
+    only_ann = policy(allow_statement(ann.arn, "kms:DescribeKey"))
     with refusal(
         "MalformedPolicyDocumentException",
         "The new key policy will not allow you to update the key policy in the future.",
@@ -376,7 +380,9 @@ def test_key_policy_condition_keys(node, kms, key):
         for wanted, expected in [(fact, "ok"), ("other", DENIED)]:
             kms.put_key_policy(
                 KeyId=key,
-                Policy=key_policy(let(ann.arn, "kms:Encrypt", Condition={"ForAnyValue:StringEquals": {name: wanted}})),
+                Policy=key_policy(
+                    allow_statement(ann.arn, "kms:Encrypt", Condition={"ForAnyValue:StringEquals": {name: wanted}})
+                ),
             )
             assert (
                 outcome(ann.kms.encrypt, KeyId=alias, Plaintext=b"x", EncryptionContext={"App": "shop"}) == expected
@@ -385,7 +391,10 @@ def test_key_policy_condition_keys(node, kms, key):
 
 def test_changing_the_case_of_a_context_key_does_not_bypass_a_deny(node, kms):
     key = make_key(
-        node, let("*", "kms:Encrypt", Effect="Deny", Condition={"StringEquals": {"kms:EncryptionContext:app": "bank"}})
+        node,
+        allow_statement(
+            "*", "kms:Encrypt", Effect="Deny", Condition={"StringEquals": {"kms:EncryptionContext:app": "bank"}}
+        ),
     )
     contexts = [{"app": "shop"}, {"APP": "bank"}, {"App": "shop", "app": "bank"}]
     assert [outcome(kms.encrypt, KeyId=key, Plaintext=b"x", EncryptionContext=context) for context in contexts] == [
@@ -396,14 +405,14 @@ def test_changing_the_case_of_a_context_key_does_not_bypass_a_deny(node, kms):
 
 
 def test_cross_account_use_needs_both_accounts_and_excludes_management(node, kms, key):
-    other = neighbour(node)
+    other = new_account_root(node)
     idle = user(node, of=other)
     assert (
         outcome(other.kms.describe_key, KeyId=key)
         == outcome(other.kms.describe_key, KeyId=f"{HERE}:key/{UNKNOWN}")
         == DENIED
     )
-    kms.put_key_policy(KeyId=key, Policy=key_policy(let(other.arn, "kms:*")))
+    kms.put_key_policy(KeyId=key, Policy=key_policy(allow_statement(other.arn, "kms:*")))
     blob = other.kms.encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     assert outcome(other.kms.disable_key, KeyId=key) == outcome(idle.kms.decrypt, CiphertextBlob=blob) == DENIED
     for issuer, expected in [(kms, DENIED), (other.kms, "ok")]:

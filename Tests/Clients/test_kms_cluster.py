@@ -9,8 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import Cluster
-from support.identities import as_somebody
-from support.keys import SHORT, delete_now, key_policy, let, make_key, outcome, user
+from support.identities import client_with_credentials
+from support.keys import SHORT, allow_statement, delete_now, key_policy, make_key, outcome, user
 from support.marks import LONG
 from support.node import new_name, new_value
 from support.waiting import wait_for, wait_for_access
@@ -44,13 +44,13 @@ def test_revoking_key_access_takes_effect_on_every_node_at_once(cluster, name, v
     key = make_key(first)
     ann = user(first, "secretsmanager:*")
     read_once(first.client(), name, value, key)
-    clients = [as_somebody(node, ann.credentials) for node in cluster.nodes]
+    clients = [client_with_credentials(node, ann.credentials) for node in cluster.nodes]
 
     def reads():
         return {outcome(client.get_secret_value, SecretId=name) for client in clients * 3}
 
     for _ in range(10):
-        kms.put_key_policy(KeyId=key, Policy=key_policy(let(ann.arn, "kms:Decrypt")))
+        kms.put_key_policy(KeyId=key, Policy=key_policy(allow_statement(ann.arn, "kms:Decrypt")))
         assert reads() == {"ok"}
         kms.put_key_policy(KeyId=key, Policy=key_policy())
         assert reads() == {"AccessDeniedException"}

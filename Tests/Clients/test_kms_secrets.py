@@ -8,10 +8,20 @@ import json
 import pytest
 
 from support.admin import admin_json
-from support.audit import AUDITED, awaited, records
-from support.functions import STEPS, Turn, ask, command, policy, register
-from support.identities import as_somebody
-from support.keys import NOT_ALLOWED, SHORT, delete_now, key_policy, let, make_key, neighbour, outcome, user
+from support.audit import AUDITED, records, wait_for_records
+from support.functions import STEPS, Invocation, command, policy, raw_call, register
+from support.identities import client_with_credentials
+from support.keys import (
+    NOT_ALLOWED,
+    SHORT,
+    allow_statement,
+    delete_now,
+    key_policy,
+    make_key,
+    new_account_root,
+    outcome,
+    user,
+)
 from support.marks import LONG
 from support.node import ACCOUNT, REGION, Node, new_name, new_value
 from support.operator import conclave
@@ -22,7 +32,7 @@ from support.waiting import wait_for
 from test_audit import assert_not_stored
 from test_backups import drill, schedule
 from test_explain import READ, explain
-from test_restore_secret import restore
+from test_restore_secret import restore_secret
 
 pytestmark = pytest.mark.about("kms", "secrets")
 
@@ -96,7 +106,7 @@ def test_disabled_key_blocks_all_access_to_the_value(node, sm, kms, key, name, v
 def test_unusable_keys_are_rejected_for_a_secret(node, sm, kms, key, secret, name):
     disabled = make_key(node)
     pending = make_key(node)
-    other = neighbour(node)
+    other = new_account_root(node)
     kms.disable_key(KeyId=disabled)
     kms.schedule_key_deletion(KeyId=pending)
     foreign = other.kms.create_key()["KeyMetadata"]["Arn"]
@@ -131,7 +141,7 @@ def test_caller_needs_key_permissions_via_secrets_manager(node, sm, name, value)
     ann = user(node, "secretsmanager:*")
     arn = sm.create_secret(Name=name, SecretString=value)["ARN"]
     wanted = {"kms:ViaService": f"secretsmanager.{REGION}.amazonaws.com", "kms:EncryptionContext:SecretARN": arn}
-    key = make_key(node, let(ann.arn, "kms:Decrypt", "kms:Encrypt", Condition={"StringEquals": wanted}))
+    key = make_key(node, allow_statement(ann.arn, "kms:Decrypt", "kms:Encrypt", Condition={"StringEquals": wanted}))
     sm.update_secret(SecretId=name, KmsKeyId=key)
     other = sm.create_secret(Name=new_name(), SecretString=value, KmsKeyId=key)["Name"]
     assert ann.sm.get_secret_value(SecretId=name)["SecretString"] == value
@@ -189,15 +199,15 @@ def test_each_write_follows_the_alias(node, sm, kms, key, name, value):
 
 def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret, name):
     alias = new_name("alias/")
-    other = neighbour(node)
+    other = new_account_root(node)
     ann = user(node, "secretsmanager:*", "kms:*")
-    barred, free = (make_key(node, let(other.arn, "kms:*")) for _ in range(2))
+    barred, free = (make_key(node, allow_statement(other.arn, "kms:*")) for _ in range(2))
     kms.create_alias(AliasName=alias, TargetKeyId=barred)
     arn_prefix = barred.split("key/")[0]
     default = kms.describe_key(KeyId="alias/aws/secretsmanager")["KeyMetadata"]["Arn"]
     condition = {"ArnEquals": {"secretsmanager:KmsKeyArn": [barred, arn_prefix + "alias/aws/secretsmanager"]}}
-    denial = let("*", "secretsmanager:UpdateSecret", Effect="Deny", Condition=condition)
-    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*"), denial))
+    denial = allow_statement("*", "secretsmanager:UpdateSecret", Effect="Deny", Condition=condition)
+    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(allow_statement(other.arn, "secretsmanager:*"), denial))
     for who in (ann, other):
         for given in (barred, barred.split("/")[1], alias, arn_prefix + alias, "", default):
             assert outcome(who.sm.update_secret, SecretId=secret["ARN"], KmsKeyId=given) == "AccessDeniedException", (
@@ -209,7 +219,7 @@ def test_alternative_key_identifiers_do_not_bypass_a_deny(node, sm, kms, secret,
 def test_versions_are_reencrypted_for_a_caller_allowed_only_by_alias(node, sm, kms, name, value):
     alias = new_name("alias/")
     ann = user(node, "secretsmanager:*")
-    key = make_key(node, let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:RequestAlias": alias}}))
+    key = make_key(node, allow_statement(ann.arn, "kms:*", Condition={"StringEquals": {"kms:RequestAlias": alias}}))
     kms.create_alias(AliasName=alias, TargetKeyId=key)
     sm.create_secret(Name=name, SecretString=value)
     ann.sm.update_secret(SecretId=name, KmsKeyId=alias)
@@ -244,10 +254,12 @@ def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, 
             for who, one in [(ann, name), (ann, other), (bob, name)]
         ]
 
-    assert writes(let(ann.arn, "kms:*")) == [True, True, False]
+    assert writes(allow_statement(ann.arn, "kms:*")) == [True, True, False]
     assert writes() == [False, False, False]
     assert writes(
-        let(ann.arn, "kms:*", Condition={"StringEquals": {"kms:EncryptionContext:SecretARN": secret["ARN"]}})
+        allow_statement(
+            ann.arn, "kms:*", Condition={"StringEquals": {"kms:EncryptionContext:SecretARN": secret["ARN"]}}
+        )
     ) == [True, False, False]
     constraints = {"EncryptionContextSubset": {"SecretARN": secret["ARN"]}}
     kms.create_grant(
@@ -257,11 +269,11 @@ def test_key_permissions_are_checked_on_every_write(node, sm, kms, key, secret, 
 
 
 def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value):
-    key_owner = neighbour(node)
-    home = neighbour(node)
-    key = key_owner.kms.create_key(Policy=policy(let(key_owner.arn, "kms:*"), let(ACCOUNT, "kms:*")))["KeyMetadata"][
-        "Arn"
-    ]
+    key_owner = new_account_root(node)
+    home = new_account_root(node)
+    key = key_owner.kms.create_key(
+        Policy=policy(allow_statement(key_owner.arn, "kms:*"), allow_statement(ACCOUNT, "kms:*"))
+    )["KeyMetadata"]["Arn"]
     old = sm.create_secret(Name=name, SecretString=value)
     arn = old["ARN"]
     ann = user(node, "secretsmanager:*", "kms:*", of=home)
@@ -269,7 +281,7 @@ def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value
     for _ in range(2):
         sm.put_secret_value(SecretId=name, SecretString=new_value())
     sm.update_secret(SecretId=name, KmsKeyId=key)
-    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(home.arn, "secretsmanager:*")))
+    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(allow_statement(home.arn, "secretsmanager:*")))
     with refusal(*NOT_ALLOWED):
         ann.sm.get_secret_value(SecretId=arn)
     key_owner.kms.create_grant(KeyId=key, GranteePrincipal=home.arn, Operations=["Decrypt", "GenerateDataKey"])
@@ -284,7 +296,7 @@ def test_secret_key_and_caller_in_three_different_accounts(node, sm, name, value
     with refusal("InvalidRequestException", containing=["default KMS service key"]):
         ann.sm.get_secret_value(SecretId=arn, VersionId=old["VersionId"])
     # The key's account sees its use in the audit trail.
-    trail = as_somebody(node, key_owner.credentials, "cloudtrail")
+    trail = client_with_credentials(node, key_owner.credentials, "cloudtrail")
     events = trail.lookup_events(LookupAttributes=[{"AttributeKey": "ResourceName", "AttributeValue": key}])["Events"]
     assert {event["EventName"] for event in events} == {
         "CreateKey",
@@ -303,12 +315,12 @@ def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, ke
     new = new_value()
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
     for _ in STEPS:
-        Turn(node, function).work(new).end()
+        Invocation(node, function).perform_step(new).end()
     assert sm.get_secret_value(SecretId=name)["SecretString"] == new
 
     kms.create_grant(KeyId=key, GranteePrincipal=role, Operations=["Encrypt"])
     sm.rotate_secret(SecretId=name, RotateImmediately=False, RotationRules={"AutomaticallyAfterDays": 30})
-    test = Turn(node, function)
+    test = Invocation(node, function)
     assert (
         test.client().get_secret_value(SecretId=name, VersionStage="AWSPENDING")["SecretString"] == new
         and keys_of(sm, name) == [key] * 3
@@ -319,7 +331,7 @@ def test_rotation_function_can_use_the_key_only_for_its_secret(node, sm, kms, ke
 
 
 def test_rotation_check_detects_a_role_without_key_access(node, secret, name):
-    assert NOT_ALLOWED[1] in ask(node, "TestRotation", SecretId=name, FunctionName=register(node)).message
+    assert NOT_ALLOWED[1] in raw_call(node, "TestRotation", SecretId=name, FunctionName=register(node)).message
 
 
 def test_explain_reports_missing_key_access(node, kms, key, secret, name):
@@ -336,7 +348,7 @@ def test_explain_reports_missing_key_access(node, kms, key, secret, name):
 
 
 def test_explain_proposes_only_the_missing_permission(node, key):
-    [change] = explain(node, neighbour(node).arn, "kms:Decrypt", key)["changes"]
+    [change] = explain(node, new_account_root(node).arn, "kms:Decrypt", key)["changes"]
     assert change.startswith("Put this statement into") and '"Action":"kms:Decrypt"' in change
 
 
@@ -366,7 +378,7 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
         sm.put_secret_value(SecretId=name, SecretString=value)
     sm.update_secret(SecretId=name, KmsKeyId=second)
     before = save(tmp_path / "before")
-    assert restore(node, name, before, "--as", f"{name}/a").returncode == 0
+    assert restore_secret(node, name, before, "--as", f"{name}/a").returncode == 0
     # The current version is written first.
     assert (
         keys_of(sm, f"{name}/a") == [second, key, second]
@@ -375,13 +387,15 @@ def test_restore_from_snapshots_taken_before_and_after_key_deletion(node, sm, km
     assert sm.get_secret_value(SecretId=f"{name}/a", VersionId=secret["VersionId"])["SecretString"] == value
 
     delete_now(node, key)
-    assert awaited(node, "DeleteKey")[0]["resources"][0]["ARN"] == key
+    assert wait_for_records(node, "DeleteKey")[0]["resources"][0]["ARN"] == key
     with refusal("DecryptionFailure", containing=[f"Key '{key}' does not exist"]):
         sm.get_secret_value(SecretId=lost)
     for file in (before, save(tmp_path / "after")):
         copy = new_name()
-        assert "the KMS key of its current version is deleted" in sentence(restore(node, lost, file, "--as", copy))
-        assert "Left out 1 more" in restore(node, name, file, "--as", copy).stdout and keys_of(sm, copy) == [
+        assert "the KMS key of its current version is deleted" in sentence(
+            restore_secret(node, lost, file, "--as", copy)
+        )
+        assert "Left out 1 more" in restore_secret(node, name, file, "--as", copy).stdout and keys_of(sm, copy) == [
             second,
             second,
         ]
@@ -402,9 +416,11 @@ def test_legacy_key_id_is_not_resolved_until_it_is_set_again(tmp_path, value):
         sm = node.start().client()
         kms = node.client(service="kms")
         wait_for(lambda: outcome(kms.create_key) == "ok", 60, "the level to rise")
-        other = neighbour(node)
+        other = new_account_root(node)
         key = make_key(node)
-        arn = sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(other.arn, "secretsmanager:*")))["ARN"]
+        arn = sm.put_resource_policy(
+            SecretId=name, ResourcePolicy=policy(allow_statement(other.arn, "secretsmanager:*"))
+        )["ARN"]
         sm.update_secret(SecretId=name, KmsKeyId="alias/mine")
         kms.create_alias(AliasName="alias/mine", TargetKeyId=key)
         sm.put_secret_value(SecretId=name, SecretString=value)

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from support.kubernetes import Kubernetes, run, running
+from support.kubernetes import Kubernetes, run, running_cluster
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
 
@@ -76,7 +76,7 @@ class Installation:
         members = json.loads(self.shell("kubectl exec conclave-1 -- conclave cluster members --format json"))
         return {node["id"] for node in members["nodes"] if node["voter"]}
 
-    def wait_until_whole(self) -> None:
+    def wait_for_three_voters(self) -> None:
         self.shell(f"kubectl rollout status --timeout={SECONDS}s statefulset/conclave")
         wait_for(lambda: len(self.voters()) == 3, SECONDS, "three voters", every=1)
 
@@ -84,7 +84,7 @@ class Installation:
 @pytest.fixture(scope="module")
 def installation(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installation]:
     folder = tmp_path_factory.mktemp("kubernetes")
-    with running() as kubernetes:
+    with running_cluster() as kubernetes:
         run(
             "env",
             "DPKG_DEB_COMPRESSOR_TYPE=none",
@@ -95,7 +95,7 @@ def installation(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installat
         kubernetes.load_image(*folder.glob("dist/conclave-[0-9]*-image-*.tar"))
         kubernetes.add_volumes(4)
         installed = Installation(kubernetes, shutil.copytree(REPOSITORY / "Deploy/kubernetes", folder / "manifests"))
-        installed.wait_until_whole()
+        installed.wait_for_three_voters()
         yield installed
 
 
@@ -116,7 +116,7 @@ def test_first_pod_rejoins_after_losing_its_volume_using_fetched_keys(installati
     before = installation.voters()
     installation.shell(commands("**A volume is lost**"))
     wait_for(lambda: installation.voters() - before, SECONDS, "a new node to vote", every=1)
-    installation.wait_until_whole()
+    installation.wait_for_three_voters()
     assert len(installation.voters() & before) == 2
 
 
@@ -133,7 +133,7 @@ def test_stale_reads_work_without_a_quorum(installation: Installation) -> None:
         assert wait_for(lambda: installation.read(url), 60, "an answer") == "something to hide"
     finally:
         installation.shell("kubectl scale statefulset/conclave --replicas=3")
-    installation.wait_until_whole()
+    installation.wait_for_three_voters()
 
 
 def test_mounted_ca_bundle_is_trusted_and_the_egress_policy_applies(installation: Installation) -> None:
@@ -157,6 +157,6 @@ def test_mounted_ca_bundle_is_trusted_and_the_egress_policy_applies(installation
     pod["volumes"].append(volume)
     (folder / "nodes.yaml").write_text(yaml.safe_dump_all(resources))
     installation.shell("sed -i 's/^resources: ./&outside.yaml, /' kustomization.yaml; kubectl apply -k .")
-    installation.wait_until_whole()
+    installation.wait_for_three_voters()
     assert "InvalidIdentityToken" in installation.shell(call)
     assert installation.kubernetes.get("networkpolicy conclave-outside")["spec"]["egress"]

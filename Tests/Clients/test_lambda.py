@@ -10,14 +10,24 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.functions import Turn, ask, call, command, make_role, policy, register, user_clients, zipped
+from support.functions import (
+    Invocation,
+    call,
+    command,
+    make_role,
+    policy,
+    raw_call,
+    register,
+    user_clients,
+    zip_archive,
+)
 from support.node import new_name
 from support.operator import refusal as sentence
 from support.refusals import assert_refused, refusal
 
 pytestmark = pytest.mark.about("rotation")
 
-CODE = zipped({"bootstrap": "#!/bin/sh\n"})
+CODE = zip_archive({"bootstrap": "#!/bin/sh\n"})
 
 
 @pytest.fixture
@@ -82,7 +92,7 @@ def test_list_functions_is_paginated(own_node):
 
 def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
     functions = own_node.client(service="lambda")
-    code = zipped({"bootstrap": random.Random(1).randbytes(3 << 20)})
+    code = zip_archive({"bootstrap": random.Random(1).randbytes(3 << 20)})
     configuration = functions.get_function_configuration(FunctionName=register(own_node, "bootstrap", code=code))
     wanted = {"FunctionName": configuration["FunctionName"], "CodeSha256": configuration["CodeSha256"]}
     count = call(own_node, "GetFunctionCode", Part=0, **wanted)["PartCount"]
@@ -93,7 +103,7 @@ def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
         == code
     )
     functions.update_function_code(FunctionName=configuration["FunctionName"], ZipFile=CODE)
-    assert_refused(ask(own_node, "GetFunctionCode", Part=0, **wanted), "ResourceNotFoundException")
+    assert_refused(raw_call(own_node, "GetFunctionCode", Part=0, **wanted), "ResourceNotFoundException")
 
 
 @pytest.mark.parametrize(
@@ -105,7 +115,7 @@ def test_large_code_can_be_downloaded_until_it_is_replaced(own_node):
             "cannot be assumed by Lambda",
         ),
         ({"Code": {"ZipFile": b"PK"}}, "InvalidParameterValueException", "Could not unzip"),
-        ({"Code": {"ZipFile": zipped({})}}, "InvalidParameterValueException", "non-empty zip"),
+        ({"Code": {"ZipFile": zip_archive({})}}, "InvalidParameterValueException", "non-empty zip"),
         ({"Code": {"S3Bucket": "b", "S3Key": "k"}}, "InvalidParameterValueException", "ZipFile"),
         ({"Runtime": "cobol"}, "InvalidParameterValueException", "enum value set"),
         ({"Handler": "conclave.oracle"}, "InvalidParameterValueException", "conclave.generated"),
@@ -194,7 +204,7 @@ def test_invoke_returns_the_runners_result(node, functions, fails):
     arn = register(node)
     with ThreadPoolExecutor(1) as pool:
         invocation = pool.submit(functions.invoke, FunctionName=arn, Payload='["ü"]', LogType="Tail")
-        turn = Turn(node, arn)
+        turn = Invocation(node, arn)
         call(node, "CompleteInvocation", Id=turn.invocation["Id"], IsError=fails, Payload='{"a": 1}', Log="line\n")
         answer = invocation.result()
     assert (turn.event, answer["Payload"].read(), base64.b64decode(answer["LogResult"])) == (
@@ -214,7 +224,7 @@ def test_invoke_validates_payloads_and_accepts_async_events(node, functions):
     with refusal("RequestEntityTooLargeException", status=413):
         functions.invoke(FunctionName=arn, Payload=json.dumps("x" * 200_000))
     assert functions.invoke(FunctionName=arn, InvocationType="Event")["StatusCode"] == 202
-    assert Turn(node, arn).event == {}
+    assert Invocation(node, arn).event == {}
 
 
 def test_function_create_and_delete_commands_leave_no_role_behind(node, secret):

@@ -14,8 +14,8 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import TRUST, policy
-from support.identities import as_somebody
-from support.keys import neighbour, outcome, user
+from support.identities import client_with_credentials
+from support.keys import new_account_root, outcome, user
 from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.operator import conclave
@@ -46,9 +46,9 @@ class Account:
 
     def __init__(self, node, size):
         self.size = size
-        self.root = neighbour(node)
+        self.root = new_account_root(node)
         self.iam, self.kms, self.functions = (
-            as_somebody(node, self.root.credentials, service) for service in ("iam", "kms", "lambda")
+            client_with_credentials(node, self.root.credentials, service) for service in ("iam", "kms", "lambda")
         )
         users = in_parallel(
             lambda number: self.iam.create_user(UserName=f"u{number}")["User"]["Arn"], range(200 * size)
@@ -193,7 +193,7 @@ def test_pagination_returns_each_alias_key_and_grant_once(accounts):
 
 
 def test_pagination_returns_each_policy_once_despite_an_aws_name_clash(quiet_node):
-    iam = as_somebody(quiet_node, neighbour(quiet_node).credentials, "iam")
+    iam = client_with_credentials(quiet_node, new_account_root(quiet_node).credentials, "iam")
     own = [
         iam.create_policy(PolicyName=name, PolicyDocument=ALLOW)["Policy"]["Arn"]
         for name in ("a", "AdministratorAccess", "b", "b-1", "z")
@@ -224,7 +224,7 @@ def cluster(tmp_path_factory):
 def test_parallel_changes_take_about_one_log_entry_each(cluster, service, node_count, entries_max):
     admin = user(cluster.nodes[0], "iam:*", "kms:*")
     count = 120
-    clients = [as_somebody(node, admin.credentials, service) for node in cluster.nodes[-node_count:]]
+    clients = [client_with_credentials(node, admin.credentials, service) for node in cluster.nodes[-node_count:]]
 
     def change(client):
         return client.create_user(UserName=new_name("user")) if service == "iam" else client.create_key()
@@ -244,7 +244,7 @@ def test_stream_of_iam_changes_delays_neither_revocation_nor_secret_writes(clust
     leader, (follower, _) = cluster.leader_and_others()
     busy = user(leader, "iam:CreateUser")
     name = new_name()
-    iam = as_somebody(leader, busy.credentials, "iam")
+    iam = client_with_credentials(leader, busy.credentials, "iam")
     key = busy.credentials["AccessKeyId"]
     successes = []
 

@@ -14,7 +14,7 @@ import pytest
 from support.audit import AUDITED
 from support.costs import MIB, Meter, model, request, signer, start_capped
 from support.keys import user
-from support.largest import Largest, text
+from support.largest import LargestInput, text
 from support.marks import LONG, long_cases
 from support.node import Node, new_token
 
@@ -130,7 +130,7 @@ def operations(meter):
     return found
 
 
-def modelled(operations, service):
+def modelled_operations(operations, service):
     return sorted(operations[service] - {"GetConsoleSession"})
 
 
@@ -150,16 +150,18 @@ def test_every_operation_has_a_largest_input(operations):
     assert set(operations) == {*SERVICES, "conclave"}
     assert operations["conclave"] == set(CONCLAVE_INPUTS)
     for service in SERVICES:
-        assert set(modelled(operations, service)) <= set(model(service).operation_names)
+        assert set(modelled_operations(operations, service)) <= set(model(service).operation_names)
 
 
 @pytest.mark.timeout(900)  # a debug build stores the largest zip file in a minute
 @pytest.mark.parametrize("service", [SERVICES[0], *long_cases(*SERVICES[1:])])
 def test_largest_valid_input_stays_within_limits(meter, key, operations, service):
     faults = []
-    for operation in modelled(operations, service):
+    for operation in modelled_operations(operations, service):
         cost = meter.cost(
-            lambda name=operation: request(meter.node, key, service, name, Largest(meter.node, service, name).members)
+            lambda name=operation: request(
+                meter.node, key, service, name, LargestInput(meter.node, service, name).members
+            )
         )
         faults += faults_of(operation, cost)
     assert not faults, "\n".join(faults)
@@ -170,7 +172,7 @@ def test_largest_input_of_conclave_operations_stays_within_limits(meter, key):
     faults = []
 
     def own(operation):
-        body = json.dumps(CONCLAVE_INPUTS[operation](Largest(node, "conclave", operation))).encode()
+        body = json.dumps(CONCLAVE_INPUTS[operation](LargestInput(node, "conclave", operation))).encode()
         return signer(node, key, "conclave").sign(
             None, body, host=node.host, signed=[("X-Amz-Target", f"Conclave.{operation}")]
         )
@@ -214,14 +216,14 @@ def test_one_oversized_member_stays_within_limits(meter, key, operations, servic
     """Many members have no limit in the model. The others must be rejected before their length costs anything."""
     faults = []
     seen = set()
-    for operation in modelled(operations, service):
+    for operation in modelled_operations(operations, service):
         shape = model(service).operation_model(operation).input_shape
         names = (
             [name for name, member in shape.members.items() if "location" not in member.serialization] if shape else []
         )
         names = [name for name in names if (name, shape.members[name].name) not in seen]
         seen |= {(name, shape.members[name].name) for name in names}
-        usual = Largest(meter.node, service, operation).required if names else {}
+        usual = LargestInput(meter.node, service, operation).required if names else {}
         for name in names:
             for value in fill(shape.members[name], 240_000):
                 call = request(meter.node, key, service, operation, {**usual, name: value})

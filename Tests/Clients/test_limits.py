@@ -12,9 +12,9 @@ from dataclasses import replace
 import pytest
 
 from support.costs import MIB, Meter, request, signer, start_capped
-from support.functions import TRUST, make_role, policy, register, zipped
-from support.keys import let, make_key, user
-from support.largest import ALLOW, padded, text
+from support.functions import TRUST, make_role, policy, register, zip_archive
+from support.keys import allow_statement, make_key, user
+from support.largest import ALLOW, pad_document, text
 from support.marks import LONG
 from support.node import Node, new_name, with_options
 from support.refusals import refusal
@@ -61,7 +61,7 @@ def function_members(node, **members):
 
 
 def random_zip(byte_count):
-    return zipped({"bootstrap": random.Random(byte_count).randbytes(byte_count)})
+    return zip_archive({"bootstrap": random.Random(byte_count).randbytes(byte_count)})
 
 
 # ---------------------------------------------------------------- the simulator
@@ -177,7 +177,11 @@ def test_other_lambda_operations_reject_a_large_body(meter):
 
 def expensive_deny_statement(*actions):
     patterns = [f"*{'a' * 20}b{number}*" for number in range(300)]
-    return {**let("*", *actions), "Effect": "Deny", "Condition": {"ForAnyValue:StringLike": {"aws:TagKeys": patterns}}}
+    return {
+        **allow_statement("*", *actions),
+        "Effect": "Deny",
+        "Condition": {"ForAnyValue:StringLike": {"aws:TagKeys": patterns}},
+    }
 
 
 def tag_keys(count):
@@ -214,7 +218,11 @@ def test_kms_grant_does_not_override_a_step_limit_denial(meter):
     names = [f"*{'a' * 20}b{number}*" for number in range(300)]
     key = make_key(
         node,
-        {**let("*", "kms:Encrypt"), "Effect": "Deny", "Condition": {"StringLike": {"kms:EncryptionContext:k": names}}},
+        {
+            **allow_statement("*", "kms:Encrypt"),
+            "Effect": "Deny",
+            "Condition": {"StringLike": {"kms:EncryptionContext:k": names}},
+        },
     )
     node.client(service="kms").create_grant(KeyId=key, GranteePrincipal=grantee.arn, Operations=["Encrypt"])
     grantee.kms.encrypt(KeyId=key, Plaintext=b"x", EncryptionContext={"k": "short"})
@@ -233,7 +241,7 @@ def test_pages_are_shorter_when_policy_documents_are_large(own_node, operation, 
     iam = own_node.client(service="iam")
     names = [f"r{number:02}" for number in range(12)]
     for name in names:
-        iam.create_role(RoleName=name, AssumeRolePolicyDocument=padded(policy(TRUST), 131_072))
+        iam.create_role(RoleName=name, AssumeRolePolicyDocument=pad_document(policy(TRUST), 131_072))
     pages = [page[member] for page in iam.get_paginator(operation).paginate()]
     assert [len(page) for page in pages] == [8, 4] and [role["RoleName"] for page in pages for role in page] == names
 

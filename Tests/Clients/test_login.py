@@ -15,7 +15,7 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from support.keys import outcome
-from support.laptop import Laptop, address, finish
+from support.laptop import Laptop, finish, sign_in_url
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
@@ -79,7 +79,7 @@ def laptop(unconfigured_laptop: Laptop) -> Laptop:
 
 
 @pytest.fixture
-def signed_in(laptop: Laptop, person: str) -> Laptop:
+def signed_in_laptop(laptop: Laptop, person: str) -> Laptop:
     laptop.login(person, *PROFILE, role="admin")
     return laptop
 
@@ -161,7 +161,7 @@ def test_login_opens_the_browser_and_ignores_stray_callbacks(laptop: Laptop, per
     script.write_text(f'#!/bin/sh\necho "$1" > {opened}\n')
     script.chmod(0o700)
     with laptop.start("login", *PROFILE, BROWSER=str(script)) as process:
-        url = address(process)
+        url = sign_in_url(process)
         wait_for(lambda: opened.exists() and opened.read_text() == url + "\n", 30, "the browser to open")
         callback = dict(parse_qsl(urlsplit(url).query))["redirect_uri"]
         for stray in (
@@ -177,7 +177,7 @@ def test_login_opens_the_browser_and_ignores_stray_callbacks(laptop: Laptop, per
 def test_cancel_and_a_wrong_code_change_nothing(laptop: Laptop) -> None:
     before = laptop.config.read_text()
     with laptop.start("login", *PROFILE) as process:
-        query = dict(parse_qsl(urlsplit(address(process)).query))
+        query = dict(parse_qsl(urlsplit(sign_in_url(process)).query))
         laptop.browser.request(f"{query['redirect_uri']}?error=access_denied&state={query['state']}")
         status, output = finish(process)
         assert status == 1 and "cancelled" in output
@@ -187,7 +187,7 @@ def test_cancel_and_a_wrong_code_change_nothing(laptop: Laptop) -> None:
         ("", "input ended"),
     ):
         with laptop.start("login", *PROFILE, "--remote") as process:
-            query = dict(parse_qsl(urlsplit(address(process)).query))
+            query = dict(parse_qsl(urlsplit(sign_in_url(process)).query))
             status, output = finish(process, base64.b64encode(pasted.format(**query).encode()).decode())
             assert status == 1 and words in output
     assert laptop.config.read_text() == before and not (laptop.home / ".aws/login").exists()
@@ -240,9 +240,9 @@ def test_sign_in_profile_prints_a_config_for_users(server: Node) -> None:
 # -- using the session
 
 
-def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_in: Laptop) -> None:
+def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_in_laptop: Laptop) -> None:
     name = new_name()
-    source = signed_in.home / "secrets.json"
+    source = signed_in_laptop.home / "secrets.json"
     source.write_text(json.dumps({name: new_value()}))
     copy = (
         "import",
@@ -256,93 +256,102 @@ def test_every_kind_of_command_uses_and_renews_the_session(server: Node, signed_
     )
     copy += ("--from-ca-bundle", server.ca_file, "--dry-run")
     for command in (("sign-in", "sessions"), ("function", "list"), ("import", "json", source), copy):
-        old = signed_in.age(299, ofAnotherProgram=[1])
-        done = signed_in.run(*command, AWS_PROFILE="conclave")
+        old = signed_in_laptop.expire_in(299, ofAnotherProgram=[1])
+        done = signed_in_laptop.run(*command, AWS_PROFILE="conclave")
         assert done.returncode == 0, done.stderr
-        assert signed_in.token["accessToken"]["accessKeyId"] != old and signed_in.token["ofAnotherProgram"] == [1]
-    fresh = signed_in.cache.read_bytes()
-    file = signed_in.home / "value"
-    with signed_in.start("agent", *PROFILE, "--listen", "none", "--secret", f"{name}={file}"):
+        assert signed_in_laptop.token["accessToken"]["accessKeyId"] != old and signed_in_laptop.token[
+            "ofAnotherProgram"
+        ] == [1]
+    fresh = signed_in_laptop.cache.read_bytes()
+    file = signed_in_laptop.home / "value"
+    with signed_in_laptop.start("agent", *PROFILE, "--listen", "none", "--secret", f"{name}={file}"):
         wait_for(file.exists, 30, "the agent to write the secret")
-    assert signed_in.cache.read_bytes() == fresh
+    assert signed_in_laptop.cache.read_bytes() == fresh
 
 
-def test_access_key_takes_precedence_over_the_session(server: Node, signed_in: Laptop) -> None:
-    keys = signed_in.home / ".aws/credentials"
+def test_access_key_takes_precedence_over_the_session(server: Node, signed_in_laptop: Laptop) -> None:
+    keys = signed_in_laptop.home / ".aws/credentials"
     keys.write_text("[conclave]\naws_access_key_id = KEY\naws_secret_access_key = B\n")
     keys.chmod(0o600)
-    assert signed_in.credentials(*cluster_options(server)[:4], "--shared-credentials-file", signed_in.home / "none")[
-        "aws_session_token"
-    ]
+    assert signed_in_laptop.credentials(
+        *cluster_options(server)[:4], "--shared-credentials-file", signed_in_laptop.home / "none"
+    )["aws_session_token"]
     assert (
-        json.loads(signed_in.run("agent", "credentials", *PROFILE, *cluster_options(server)).stdout)["AccessKeyId"]
+        json.loads(signed_in_laptop.run("agent", "credentials", *PROFILE, *cluster_options(server)).stdout)[
+            "AccessKeyId"
+        ]
         == "KEY"
     )
-    assert "no cluster to ask" in refusal(signed_in.run("agent", "credentials", *PROFILE))
+    assert "no cluster to ask" in refusal(signed_in_laptop.run("agent", "credentials", *PROFILE))
 
 
-def test_botocore_shares_the_token_cache(server: Node, signed_in: Laptop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_botocore_shares_the_token_cache(
+    server: Node, signed_in_laptop: Laptop, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def key_of(profile: str) -> str:
-        session = signed_in.botocore(monkeypatch, profile)
+        session = signed_in_laptop.botocore(monkeypatch, profile)
         assert (
             "assumed-role/admin/"
             in session.create_client("sts", endpoint_url=server.endpoint).get_caller_identity()["Arn"]
         )
         return session.get_credentials().access_key
 
-    assert key_of("conclave") == key_of("conclave-tools") == signed_in.token["accessToken"]["accessKeyId"]
-    old = signed_in.age()
+    assert key_of("conclave") == key_of("conclave-tools") == signed_in_laptop.token["accessToken"]["accessKeyId"]
+    old = signed_in_laptop.expire_in()
     botocore_key = key_of("conclave")
-    assert old != botocore_key == signed_in.credentials()["aws_access_key_id"]
-    signed_in.age()
-    assert botocore_key != signed_in.credentials()["aws_access_key_id"] == key_of("conclave")
+    assert old != botocore_key == signed_in_laptop.credentials()["aws_access_key_id"]
+    signed_in_laptop.expire_in()
+    assert botocore_key != signed_in_laptop.credentials()["aws_access_key_id"] == key_of("conclave")
 
 
-def test_concurrent_renewals_all_succeed(server: Node, signed_in: Laptop) -> None:
-    signed_in.age()
+def test_concurrent_renewals_all_succeed(server: Node, signed_in_laptop: Laptop) -> None:
+    signed_in_laptop.expire_in()
     with ThreadPoolExecutor(6) as pool:
-        results = list(pool.map(lambda _: signed_in.credentials(), range(6)))
+        results = list(pool.map(lambda _: signed_in_laptop.credentials(), range(6)))
     assert all(credentials_work(server, credentials) for credentials in results)
-    assert list(signed_in.cache.parent.iterdir()) == [signed_in.cache]
-    signed_in.age()
-    assert credentials_work(server, signed_in.credentials())
+    assert list(signed_in_laptop.cache.parent.iterdir()) == [signed_in_laptop.cache]
+    signed_in_laptop.expire_in()
+    assert credentials_work(server, signed_in_laptop.credentials())
 
 
 def test_renewal_uses_the_endpoint_from_the_flag_or_profile(
-    server: Node, signed_in: Laptop, dead_endpoint: str
+    server: Node, signed_in_laptop: Laptop, dead_endpoint: str
 ) -> None:
-    old = signed_in.age()
-    config = signed_in.config.read_text()
-    assert signed_in.credentials(AWS_ENDPOINT_URL=dead_endpoint)["aws_access_key_id"] != old
-    signed_in.config.write_text(config.replace(server.endpoint, dead_endpoint))
-    assert signed_in.age(200) == signed_in.credentials()["aws_access_key_id"]
-    old = signed_in.age()
-    assert "no answer" in refusal(signed_in.run("function", "list", *PROFILE))
-    assert signed_in.credentials("--endpoint-url", server.endpoint)["aws_access_key_id"] != old
-    signed_in.config.write_text(config.replace(f"\nendpoint_url = {server.endpoint}", ""))
-    assert "no cluster to ask" in refusal(signed_in.run("function", "list", *PROFILE))
+    old = signed_in_laptop.expire_in()
+    config = signed_in_laptop.config.read_text()
+    assert signed_in_laptop.credentials(AWS_ENDPOINT_URL=dead_endpoint)["aws_access_key_id"] != old
+    signed_in_laptop.config.write_text(config.replace(server.endpoint, dead_endpoint))
+    assert signed_in_laptop.expire_in(200) == signed_in_laptop.credentials()["aws_access_key_id"]
+    old = signed_in_laptop.expire_in()
+    assert "no answer" in refusal(signed_in_laptop.run("function", "list", *PROFILE))
+    assert signed_in_laptop.credentials("--endpoint-url", server.endpoint)["aws_access_key_id"] != old
+    signed_in_laptop.config.write_text(config.replace(f"\nendpoint_url = {server.endpoint}", ""))
+    assert "no cluster to ask" in refusal(signed_in_laptop.run("function", "list", *PROFILE))
 
 
 def test_session_is_not_renewed_or_ended_at_another_cluster(
-    server: Node, signed_in: Laptop, dead_endpoint: str
+    server: Node, signed_in_laptop: Laptop, dead_endpoint: str
 ) -> None:
     claims = base64.urlsafe_b64encode(json.dumps({"iss": dead_endpoint}).encode()).decode()
-    signed_in.config.write_text(signed_in.config.read_text().replace(server.endpoint, dead_endpoint))
+    signed_in_laptop.config.write_text(signed_in_laptop.config.read_text().replace(server.endpoint, dead_endpoint))
     server_options = ("--endpoint-url", server.endpoint)
-    assert signed_in.age(200, idToken=f"e30.{claims}.") == signed_in.credentials(*server_options)["aws_access_key_id"]
-    signed_in.age()
-    assert "another cluster" in refusal(signed_in.run("function", "list", *PROFILE, *server_options))
-    assert "another cluster" in refusal(signed_in.run("logout", *PROFILE, *server_options))
+    assert (
+        signed_in_laptop.expire_in(200, idToken=f"e30.{claims}.")
+        == signed_in_laptop.credentials(*server_options)["aws_access_key_id"]
+    )
+    signed_in_laptop.expire_in()
+    assert "another cluster" in refusal(signed_in_laptop.run("function", "list", *PROFILE, *server_options))
+    assert "another cluster" in refusal(signed_in_laptop.run("logout", *PROFILE, *server_options))
 
 
-def test_session_issued_by_aws_is_not_touched(signed_in: Laptop) -> None:
+def test_session_issued_by_aws_is_not_touched(signed_in_laptop: Laptop) -> None:
     claims = base64.urlsafe_b64encode(json.dumps({"iss": "https://signin.aws.amazon.com/signin"}).encode()).decode()
-    signed_in.age(idToken=f"e30.{claims}.x")
-    before = signed_in.cache.read_bytes()
-    assert "renews none at AWS" in refusal(signed_in.run("function", "list", *PROFILE))
-    assert "signed in to AWS" in refusal(signed_in.run("login", *PROFILE))
-    assert "aws logout" in refusal(signed_in.run("logout", *PROFILE))
-    assert signed_in.cache.read_bytes() == before
+    signed_in_laptop.expire_in(idToken=f"e30.{claims}.x")
+    before = signed_in_laptop.cache.read_bytes()
+    assert "renews none at AWS" in refusal(signed_in_laptop.run("function", "list", *PROFILE))
+    assert "signed in to AWS" in refusal(signed_in_laptop.run("login", *PROFILE))
+    assert "aws logout" in refusal(signed_in_laptop.run("logout", *PROFILE))
+    assert signed_in_laptop.cache.read_bytes() == before
 
 
 def test_missing_or_ended_session_suggests_the_login_command(server: Node, laptop: Laptop, person: str) -> None:
@@ -357,7 +366,7 @@ def test_missing_or_ended_session_suggests_the_login_command(server: Node, lapto
         and suggests_login("function", "list")
         and suggests_login("access", "grant", "--role", "r", "--read", "x")
     )
-    laptop.age()
+    laptop.expire_in()
     assert suggests_login("agent", "credentials")
     token = laptop.token
     for damaged in ("", "[]", json.dumps({**token, "dpopKey": "x"}), json.dumps({**token, "accessToken": {}})):
@@ -371,40 +380,45 @@ def test_missing_or_ended_session_suggests_the_login_command(server: Node, lapto
 # -- signing out
 
 
-def test_logout_ends_the_session(server: Node, signed_in: Laptop, dead_endpoint: str) -> None:
-    credentials = signed_in.credentials()
-    config = signed_in.config.read_text()
-    done = signed_in.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=dead_endpoint)
-    assert json.loads(done.stdout) == {"profile": "conclave", "ended_session": signed_in.profile()["login_session"]}
+def test_logout_ends_the_session(server: Node, signed_in_laptop: Laptop, dead_endpoint: str) -> None:
+    credentials = signed_in_laptop.credentials()
+    config = signed_in_laptop.config.read_text()
+    done = signed_in_laptop.run("logout", *PROFILE, "--format", "json", AWS_ENDPOINT_URL=dead_endpoint)
+    assert json.loads(done.stdout) == {
+        "profile": "conclave",
+        "ended_session": signed_in_laptop.profile()["login_session"],
+    }
     assert (
         not credentials_work(server, credentials)
-        and not signed_in.cache.exists()
-        and signed_in.config.read_text() == config
+        and not signed_in_laptop.cache.exists()
+        and signed_in_laptop.config.read_text() == config
     )
-    again = signed_in.run("logout", *PROFILE)
+    again = signed_in_laptop.run("logout", *PROFILE)
     assert again.returncode == 0 and "not signed in" in again.stdout
-    assert LOGIN_HINT in refusal(signed_in.run("function", "list", *PROFILE))
-    assert "lacks the profile" in refusal(signed_in.run("logout", "--profile", "typo"))
+    assert LOGIN_HINT in refusal(signed_in_laptop.run("function", "list", *PROFILE))
+    assert "lacks the profile" in refusal(signed_in_laptop.run("logout", "--profile", "typo"))
 
 
 def test_switching_roles_ends_the_old_session_unless_a_profile_uses_it(
-    server: Node, signed_in: Laptop, person: str
+    server: Node, signed_in_laptop: Laptop, person: str
 ) -> None:
-    admin = signed_in.credentials()
-    file = signed_in.cache
-    signed_in.login(person, *PROFILE, role="reader")
+    admin = signed_in_laptop.credentials()
+    file = signed_in_laptop.cache
+    signed_in_laptop.login(person, *PROFILE, role="reader")
     assert not credentials_work(server, admin) and not file.exists()
-    reader = signed_in.credentials()
-    file = signed_in.cache
-    with signed_in.config.open("a") as config:
-        config.write(f"[profile second]\nlogin_session = {signed_in.profile()['login_session']}\n")
-    signed_in.login(person, *PROFILE, role="admin")
+    reader = signed_in_laptop.credentials()
+    file = signed_in_laptop.cache
+    with signed_in_laptop.config.open("a") as config:
+        config.write(f"[profile second]\nlogin_session = {signed_in_laptop.profile()['login_session']}\n")
+    signed_in_laptop.login(person, *PROFILE, role="admin")
     assert credentials_work(server, reader) and file.exists()
 
 
-def test_logout_reports_an_unreachable_cluster_and_clears_the_cache(signed_in: Laptop, dead_endpoint: str) -> None:
-    assert "was not ended" in refusal(signed_in.run("logout", *PROFILE, "--endpoint-url", dead_endpoint))
-    assert not signed_in.cache.exists()
+def test_logout_reports_an_unreachable_cluster_and_clears_the_cache(
+    signed_in_laptop: Laptop, dead_endpoint: str
+) -> None:
+    assert "was not ended" in refusal(signed_in_laptop.run("logout", *PROFILE, "--endpoint-url", dead_endpoint))
+    assert not signed_in_laptop.cache.exists()
 
 
 # -- the AWS CLI 2
@@ -432,8 +446,12 @@ def test_the_aws_cli_and_conclave_share_a_session(
     unconfigured_laptop.add_profile()
     unconfigured_laptop.login(person, *PROFILE, program=aws if signs_in == "aws" else None)
     assert key_of("conclave-tools") == unconfigured_laptop.credentials()["aws_access_key_id"]
-    assert unconfigured_laptop.age() != unconfigured_laptop.credentials()["aws_access_key_id"] == key_of("conclave")
-    assert unconfigured_laptop.age() != key_of("conclave") == unconfigured_laptop.credentials()["aws_access_key_id"]
+    assert (
+        unconfigured_laptop.expire_in() != unconfigured_laptop.credentials()["aws_access_key_id"] == key_of("conclave")
+    )
+    assert (
+        unconfigured_laptop.expire_in() != key_of("conclave") == unconfigured_laptop.credentials()["aws_access_key_id"]
+    )
     credentials = unconfigured_laptop.credentials()
     assert (
         credentials_work(server, credentials)

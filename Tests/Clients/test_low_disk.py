@@ -8,8 +8,8 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import TRUST, policy, register
-from support.identities import as_somebody
-from support.keys import key_policy, let, make_key, neighbour, outcome, user
+from support.identities import client_with_credentials
+from support.keys import allow_statement, key_policy, make_key, new_account_root, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
@@ -85,7 +85,9 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         ("policy-deleted", lambda *_: sm.delete_resource_policy(SecretId="policy-deleted"), {}),
         (
             "policy-replaced",
-            lambda *_: sm.put_resource_policy(SecretId="policy-replaced", ResourcePolicy=policy(let(ACCOUNT, read))),
+            lambda *_: sm.put_resource_policy(
+                SecretId="policy-replaced", ResourcePolicy=policy(allow_statement(ACCOUNT, read))
+            ),
             {},
         ),
         (
@@ -96,13 +98,14 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
     ):
         sm.create_secret(Name=way, SecretString=new_value(), Tags=[{"Key": "open", "Value": "yes"}])
         sm.put_resource_policy(
-            SecretId=way, ResourcePolicy=policy(let(add_reader(way, revoke, secret=way).arn, read, **condition))
+            SecretId=way,
+            ResourcePolicy=policy(allow_statement(add_reader(way, revoke, secret=way).arn, read, **condition)),
         )
 
     bob = user(node)
-    other = neighbour(node)
-    disabled = make_key(node, let(bob.arn, "kms:Encrypt"))
-    replaced = make_key(node, let(bob.arn, "kms:Encrypt"))
+    other = new_account_root(node)
+    disabled = make_key(node, allow_statement(bob.arn, "kms:Encrypt"))
+    replaced = make_key(node, allow_statement(bob.arn, "kms:Encrypt"))
     granted = make_key(node)
     grant = kms.create_grant(KeyId=granted, GranteePrincipal=bob.arn, Operations=["Encrypt"])["GrantId"]
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": bob.arn}})
@@ -123,11 +126,15 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         "grant revoked": (encrypts(granted), lambda: kms.revoke_grant(KeyId=granted, GrantId=grant)),
         "account disabled": (lambda: outcome(other.sm.list_secrets), disable_account),
         "trust policy replaced": (
-            lambda: outcome(as_somebody(node, bob.credentials, "sts").assume_role, RoleArn=role, RoleSessionName="bob"),
+            lambda: outcome(
+                client_with_credentials(node, bob.credentials, "sts").assume_role, RoleArn=role, RoleSessionName="bob"
+            ),
             lambda: iam.update_assume_role_policy(RoleName="role", PolicyDocument=policy(TRUST)),
         ),
         "permission removed": (
-            lambda: outcome(as_somebody(node, bob.credentials, "lambda").get_function, FunctionName=function),
+            lambda: outcome(
+                client_with_credentials(node, bob.credentials, "lambda").get_function, FunctionName=function
+            ),
             lambda: functions.remove_permission(FunctionName=function, StatementId="bob"),
         ),
     }
@@ -139,7 +146,8 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
         revoke()
         assert use() != "ok", way
     assert (
-        outcome(as_somebody(low, inactive.credentials).get_secret_value, SecretId="s") == "UnrecognizedClientException"
+        outcome(client_with_credentials(low, inactive.credentials).get_secret_value, SecretId="s")
+        == "UnrecognizedClientException"
     )
 
     # Writes that only grant access or use up space are still refused.
@@ -163,7 +171,7 @@ def test_every_revocation_works_while_a_follower_is_low_on_disk(tmp_path, reques
 def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_node):
     node = own_node
     ann = user(node)
-    other = neighbour(node)
+    other = new_account_root(node)
     for client in (node.client(), other.sm):
         client.create_secret(Name="s")
     restart(node, LOW_DISK_OPTIONS)
@@ -180,7 +188,7 @@ def test_policy_writes_cannot_exhaust_the_reserve_or_block_key_deactivation(own_
     assert outcomes == ["ok"] * 20 + ["ServiceUnavailable"] * 10
     assert node.log.read_text().count("used up their part of the reserve") == 1
     iam.update_access_key(UserName=name_of(ann), AccessKeyId=ann.credentials["AccessKeyId"], Status="Inactive")
-    other.sm.put_resource_policy(SecretId="s", ResourcePolicy=policy(let(other.arn, "secretsmanager:*")))
+    other.sm.put_resource_policy(SecretId="s", ResourcePolicy=policy(allow_statement(other.arn, "secretsmanager:*")))
 
 
 @LONG
@@ -190,16 +198,16 @@ def test_revocations_reach_another_region_while_a_disk_is_low(tmp_path, request,
     request.addfinalizer(regions.end)
     home = regions.home
     away = regions.away
-    regions.operate(away, "accounts", "follow", HOME)
-    regions.operate(home, "accounts", "share", AWAY)
+    regions.region_command(away, "accounts", "follow", HOME)
+    regions.region_command(home, "accounts", "share", AWAY)
     ann = user(home, READ["Action"])
     bob = user(home)
-    regions.replicated("s", new_value())
-    regions.replicated("busy", new_value())
-    home.client().put_resource_policy(SecretId="s", ResourcePolicy=policy(let(bob.arn, READ["Action"])))
+    regions.create_replicated("s", new_value())
+    regions.create_replicated("busy", new_value())
+    home.client().put_resource_policy(SecretId="s", ResourcePolicy=policy(allow_statement(bob.arn, READ["Action"])))
 
     def reads(somebody):
-        return outcome(as_somebody(away, somebody.credentials).get_secret_value, SecretId="s") == "ok"
+        return outcome(client_with_credentials(away, somebody.credentials).get_secret_value, SecretId="s") == "ok"
 
     wait_for(lambda: reads(ann) and reads(bob), ARRIVES_SECONDS, "both to read the replica")
     node = home if low == HOME else away

@@ -23,7 +23,7 @@ def test_production_guide_yields_a_healthy_cluster(tmp_path: Path, request: pyte
     request.addfinalizer(site.end)
     first = site.first_node()
     nodes = [first, site.add_node(2, first), site.add_node(3, first)]
-    assert first.ask("cluster status")["tolerated_losses"] == 1
+    assert first.run_json("cluster status")["tolerated_losses"] == 1
 
     copy_key, add_shares, test_shares = blocks(PRODUCTION, "2. Copy the seal keys")
     for node in nodes:

@@ -15,7 +15,7 @@ from support.findings import WATCHED, wait_for_finding
 from support.hosts import can_change_hosts, with_hosts
 from support.marks import LONG
 from support.node import START_SECONDS, Node, executable, plain_environment
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -142,7 +142,7 @@ def test_a_node_that_was_away_follows_a_leader_that_is_new_to_it(cluster):
 
     def leads() -> bool:
         try:
-            cluster.ask(lambda data: cluster.program.transfer(data, number))
+            cluster.run_on_any_node(lambda data: cluster.program.transfer(data, number))
         except Refused:
             return False
         return cluster.leader() is new
@@ -156,7 +156,7 @@ def test_a_node_that_was_away_follows_a_leader_that_is_new_to_it(cluster):
 def test_a_node_that_shall_take_its_own_place_stays(cluster):
     number = cluster.number(cluster.nodes[-1])
     with pytest.raises(Refused, match="its own place"):
-        cluster.ask(lambda data: cluster.program.replace(data, number, number))
+        cluster.run_on_any_node(lambda data: cluster.program.replace(data, number, number))
     cluster.wait_until_healthy()
     assert cluster.number(cluster.nodes[-1]) == number
 
@@ -192,7 +192,7 @@ def test_a_removal_that_would_cost_the_majority_is_refused(cluster):
 @LONG
 def test_a_removed_node_that_still_votes_starts_and_leaves_after_the_dead_one(tmp_path):
     """An earlier release accepts the removal of the healthy node."""
-    cluster = Cluster(tmp_path, binary=previous("--last"), options=WATCHED).start()
+    cluster = Cluster(tmp_path, binary=previous_executable("--last"), options=WATCHED).start()
     try:
         stays, (leaving, dead) = cluster.leader_and_others()
         leaving_id, dead_id = (cluster.number(node) for node in (leaving, dead))
@@ -224,7 +224,7 @@ def test_a_node_that_was_removed_while_it_was_away_ends_with_a_sentence(cluster)
     number = cluster.number(away)
     away.kill()
     cluster.nodes.remove(away)
-    cluster.ask(lambda data: cluster.program.remove(data, number))
+    cluster.run_on_any_node(lambda data: cluster.program.remove(data, number))
     for _ in range(2):
         length = away.log.stat().st_size
         away.start(same_port=True, wait=False)

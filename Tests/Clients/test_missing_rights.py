@@ -5,7 +5,7 @@ import json
 import pytest
 from botocore.exceptions import ClientError
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.node import ACCOUNT, new_name, with_options
 
 pytestmark = pytest.mark.about("explain")
@@ -80,10 +80,10 @@ def test_the_answers_agree_with_real_calls(node, user):
         DELETE,
     ]
     for arn in arns[:3]:
-        as_somebody(node, key).get_secret_value(SecretId=arn)
+        client_with_credentials(node, key).get_secret_value(SecretId=arn)
     for arn in arns[3:]:
         with pytest.raises(ClientError, match="AccessDenied"):
-            as_somebody(node, key).get_secret_value(SecretId=arn)
+            client_with_credentials(node, key).get_secret_value(SecretId=arn)
     # The answer does not reveal whether a secret exists.
     assert missing_rights(node, key, (READ, f"{folder}/other"), (READ, f"{folder}/absent")) == [READ, READ]
 
@@ -174,9 +174,9 @@ def test_answers_for_other_actions_do_not_reveal_that_a_resource_exists(node, us
 def test_session_policy_is_taken_into_account(node, user):
     arn = node.client().create_secret(Name=new_name("rights-"))["ARN"]
     key = user({"Action": "*"})
-    session = as_somebody(node, key, "sts").get_federation_token(Name="guest", Policy=document(READ, Resource="*"))[
-        "Credentials"
-    ]
+    session = client_with_credentials(node, key, "sts").get_federation_token(
+        Name="guest", Policy=document(READ, Resource="*")
+    )["Credentials"]
     questions = (READ, arn), (DELETE, arn), (CREATE,)
     assert (missing_rights(node, key, *questions), missing_rights(node, session, *questions)) == (
         [None] * 3,

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from support.functions import zipped
+from support.functions import zip_archive
 from support.node import new_value
-from support.parameters import every, get, new_path, tags
+from support.parameters import all_pages, get, new_path, tags
 from support.programs import conda
 from test_terraform import terraform_for
 
@@ -25,7 +25,7 @@ def opentofu() -> Path:
 def test_typical_stack_applies_and_the_next_plan_is_empty(node, opentofu, tmp_path, name):
     name = name.replace("/", "-")
     tofu = terraform_for(node, "stack.tf", tmp_path, opentofu)
-    (tmp_path / "work" / "code.zip").write_bytes(zipped({"rotate.py": "def handler(event, context): pass\n"}))
+    (tmp_path / "work" / "code.zip").write_bytes(zip_archive({"rotate.py": "def handler(event, context): pass\n"}))
     tofu("init")
     for number in (1, 2, 3):
         tofu("apply", "-auto-approve", name=name, round=number)
@@ -54,7 +54,7 @@ def test_parameters_apply_and_import_and_the_second_plan_is_empty(node, opentofu
     tofu("import", "aws_ssm_parameter.password", f"{path}/db/password", **variables)
     tofu("plan", "-detailed-exitcode", **variables)
     tofu("destroy", "-auto-approve", **variables)
-    assert every(ssm, "get_parameters_by_path", Path=path, Recursive=True) == []
+    assert all_pages(ssm, "get_parameters_by_path", Path=path, Recursive=True) == []
 
 
 def test_each_unsupported_resource_gets_a_clear_error(node, opentofu, tmp_path):

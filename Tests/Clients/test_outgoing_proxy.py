@@ -21,16 +21,16 @@ from pathlib import Path
 import pytest
 
 from support import runner
-from support.audit import AUDITED, receiving
-from support.company import ADDRESS, Tinyproxy, certify, free_port, isolated_network, key_of, tinyproxy
-from support.debian import unpacked
+from support.audit import AUDITED, running_sink
+from support.company import ADDRESS, Tinyproxy, create_certificate, free_port, isolated_network, key_path, tinyproxy
+from support.debian import unpack_packages
 from support.hosts import can_change_hosts, with_hosts
 from support.marks import LONG
 from support.node import Node, executable, new_value
 from support.operator import conclave, refusal
 from support.relay import relay
 from support.seals import operator, stdout_of
-from support.vault import Import, serving
+from support.vault import Import, running_vault
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), LONG]
@@ -46,8 +46,10 @@ class CorporateNetwork:
         self.folder = folder
         self._program = program
         self.stack = stack
-        self.root = certify(folder, "root")
-        self.certificate = certify(folder, "server", self.root, hosts=[OUTSIDE, INSIDE, LOCAL, ADDRESS, "127.0.0.1"])
+        self.root = create_certificate(folder, "root")
+        self.certificate = create_certificate(
+            folder, "server", self.root, hosts=[OUTSIDE, INSIDE, LOCAL, ADDRESS, "127.0.0.1"]
+        )
         self.proxy = self.start_proxy()
 
     def start_proxy(self, *settings: str) -> Tinyproxy:
@@ -60,7 +62,7 @@ class CorporateNetwork:
         return self.stack.enter_context(relay(port, host=ADDRESS))
 
     def issue(self) -> tuple[Path, Path]:
-        return self.certificate, key_of(self.certificate)
+        return self.certificate, key_path(self.certificate)
 
     def listen(self, handle: Callable[[socket.socket], object]) -> int:
         class Server(socketserver.ThreadingTCPServer):
@@ -77,10 +79,10 @@ class CorporateNetwork:
 
 
 @pytest.fixture
-def company(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[CorporateNetwork]:
+def network(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[CorporateNetwork]:
     if not can_change_hosts():
         pytest.skip("names for one process need root")
-    program = unpacked("tinyproxy-bin") / "usr/bin/tinyproxy"
+    program = unpack_packages("tinyproxy-bin") / "usr/bin/tinyproxy"
     hosts = f"127.0.0.1 localhost {LOCAL}\n{ADDRESS} {INSIDE}\n"
     (tmp_path / "hosts").write_text(hosts)
     (tmp_path / "proxy-hosts").write_text(f"{hosts}{ADDRESS} {OUTSIDE}\n")
@@ -109,13 +111,13 @@ class ExposedNode:
             **more,
         }
 
-    def ask(self, host: str, **environment: str) -> subprocess.CompletedProcess:
+    def list_functions(self, host: str, **environment: str) -> subprocess.CompletedProcess:
         return conclave("function", "list", **self.environment(host, **environment))
 
 
 @pytest.fixture
-def cluster(company: CorporateNetwork, make_node: Callable[..., Node]) -> ExposedNode:
-    return ExposedNode(company, make_node(options=["--tls-names", f"{OUTSIDE},{INSIDE},{ADDRESS}"]).start())
+def cluster(network: CorporateNetwork, make_node: Callable[..., Node]) -> ExposedNode:
+    return ExposedNode(network, make_node(options=["--tls-names", f"{OUTSIDE},{INSIDE},{ADDRESS}"]).start())
 
 
 def succeeds_silently(done: subprocess.CompletedProcess) -> bool:
@@ -124,13 +126,13 @@ def succeeds_silently(done: subprocess.CompletedProcess) -> bool:
 
 
 def test_no_proxy_decides_between_proxied_and_direct_connections(
-    company: CorporateNetwork, cluster: ExposedNode
+    network: CorporateNetwork, cluster: ExposedNode
 ) -> None:
     def is_proxied(host: str, **variables: str) -> bool:
-        before = len(company.proxy.asked)
+        before = len(network.proxy.connect_targets)
         return (
-            succeeds_silently(cluster.ask(host, **{"HTTPS_PROXY": company.proxy.url, **variables}))
-            and len(company.proxy.asked) > before
+            succeeds_silently(cluster.list_functions(host, **{"HTTPS_PROXY": network.proxy.url, **variables}))
+            and len(network.proxy.connect_targets) > before
         )
 
     direct = {
@@ -159,16 +161,16 @@ def test_no_proxy_decides_between_proxied_and_direct_connections(
         ] == []
     assert not is_proxied(INSIDE, no_proxy="corp.test", NO_PROXY="other.test")
     assert is_proxied(
-        OUTSIDE, https_proxy=f"127.0.0.1:{company.proxy.port}/", HTTPS_PROXY=f"http://127.0.0.1:{free_port()}"
+        OUTSIDE, https_proxy=f"127.0.0.1:{network.proxy.port}/", HTTPS_PROXY=f"http://127.0.0.1:{free_port()}"
     )
     for host in ("127.0.0.1", "localhost"):
         assert not is_proxied(host, AWS_ENDPOINT_URL=f"https://{host}:{cluster.node.port}")
 
 
-def test_proxy_credentials_are_sent_but_never_printed(company: CorporateNetwork, cluster: ExposedNode) -> None:
-    proxy = company.start_proxy(f"BasicAuth user {PASSWORD}")
+def test_proxy_credentials_are_sent_but_never_printed(network: CorporateNetwork, cluster: ExposedNode) -> None:
+    proxy = network.start_proxy(f"BasicAuth user {PASSWORD}")
     for login in (f"user:{PASSWORD}", f"%75ser:{PASSWORD[:-1]}%64"):
-        assert succeeds_silently(cluster.ask(OUTSIDE, HTTPS_PROXY=f"http://{login}@127.0.0.1:{proxy.port}"))
+        assert succeeds_silently(cluster.list_functions(OUTSIDE, HTTPS_PROXY=f"http://{login}@127.0.0.1:{proxy.port}"))
     request_heads: list[bytes] = []
 
     def echo(connection: socket.socket) -> None:
@@ -178,63 +180,67 @@ def test_proxy_credentials_are_sent_but_never_printed(company: CorporateNetwork,
     for url, reason in {
         proxy.url: "it wants a user and a password",
         f"http://other:{PASSWORD}@127.0.0.1:{proxy.port}": "it refuses the user and password",
-        f"http://user:{PASSWORD}@/#%@127.0.0.1:{company.listen(echo)}": "it answers CONNECT with status 403",
+        f"http://user:{PASSWORD}@/#%@127.0.0.1:{network.listen(echo)}": "it answers CONNECT with status 403",
         f"socks5://user:{PASSWORD}@127.0.0.1:{proxy.port}": "SOCKS is not supported",
         f"http://user:{PASSWORD}": "is not an address like",
     }.items():
-        error = refusal(cluster.ask(OUTSIDE, HTTPS_PROXY=url))
+        error = refusal(cluster.list_functions(OUTSIDE, HTTPS_PROXY=url))
         assert reason in error and "nor directly" in error and PASSWORD not in error and "Basic" not in error, error
     assert base64.b64encode(f"user:{PASSWORD}@/#%".encode()) in request_heads[0]
 
 
-def test_https_proxy_needs_a_trusted_certificate(company: CorporateNetwork, cluster: ExposedNode) -> None:
+def test_https_proxy_needs_a_trusted_certificate(network: CorporateNetwork, cluster: ExposedNode) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(*company.issue())
+    context.load_cert_chain(*network.issue())
 
     def terminate_tls(connection: socket.socket) -> None:
         with (
             context.wrap_socket(connection, server_side=True) as outer,
-            socket.create_connection(("127.0.0.1", company.proxy.port)) as inner,
+            socket.create_connection(("127.0.0.1", network.proxy.port)) as inner,
         ):
             other = {outer: inner, inner: outer}
             while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
                 other[source].sendall(data)
 
-    url = f"https://127.0.0.1:{company.listen(terminate_tls)}"
-    assert "the proxy's own certificate is not trusted" in refusal(cluster.ask(OUTSIDE, HTTPS_PROXY=url))
-    assert succeeds_silently(cluster.ask(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(company.root)))
+    url = f"https://127.0.0.1:{network.listen(terminate_tls)}"
+    assert "the proxy's own certificate is not trusted" in refusal(cluster.list_functions(OUTSIDE, HTTPS_PROXY=url))
+    assert succeeds_silently(cluster.list_functions(OUTSIDE, HTTPS_PROXY=url, SSL_CERT_FILE=str(network.root)))
 
 
-def test_falls_back_to_a_direct_connection_if_the_proxy_fails(company: CorporateNetwork, cluster: ExposedNode) -> None:
-    strict = company.start_proxy("ConnectPort 443")
-    intercepting_port = company.listen(lambda connection: intercept_tls(connection, company))
+def test_falls_back_to_a_direct_connection_if_the_proxy_fails(network: CorporateNetwork, cluster: ExposedNode) -> None:
+    strict = network.start_proxy("ConnectPort 443")
+    intercepting_port = network.listen(lambda connection: intercept_tls(connection, network))
     for url, reason in {
         strict.url: "status 403",
         f"http://127.0.0.1:{free_port()}": "Connection refused",
         "socks5://127.0.0.1": "SOCKS",
-        f"http://127.0.0.1:{company.listen(lambda connection: connection.recv(4096))}": "closed the connection",
-        f"http://127.0.0.1:{company.listen(lambda connection: connection.sendall(b'SSH-2.0') or connection.recv(4096))}": "not answer in HTTP",
+        f"http://127.0.0.1:{network.listen(lambda connection: connection.recv(4096))}": "closed the connection",
+        f"http://127.0.0.1:{network.listen(lambda connection: connection.sendall(b'SSH-2.0') or connection.recv(4096))}": "not answer in HTTP",
         f"http://127.0.0.1:{intercepting_port}": "is not trusted",
     }.items():
-        done = cluster.ask(INSIDE, HTTPS_PROXY=url)
+        done = cluster.list_functions(INSIDE, HTTPS_PROXY=url)
         warning = json.loads(done.stderr)
         assert done.returncode == 0 and "NO_PROXY" in warning["message"] and reason in warning["error"], warning
 
     # A runner opens many connections, but tries the failing proxy only once.
-    before = len(strict.asked)
-    with runner.running(
-        cluster.node, company.folder, "--endpoint-url", f"https://{INSIDE}:{cluster.port}", HTTPS_PROXY=strict.url
+    before = len(strict.connect_targets)
+    with runner.running_runner(
+        cluster.node,
+        network.folder,
+        "--endpoint-url",
+        f"https://{INSIDE}:{cluster.port}",
+        HTTPS_PROXY=strict.url,
     ) as running:
         account = runner.Account(cluster.node)
         for _ in range(2):
             assert account.invoke(account.function("conclave.url")).error
-    assert running.log.count("NO_PROXY") == 1 and len(strict.asked) - before == 1
+    assert running.log.count("NO_PROXY") == 1 and len(strict.connect_targets) - before == 1
 
 
 @pytest.mark.real
-def test_hanging_proxy_times_out(company: CorporateNetwork, cluster: ExposedNode) -> None:
-    port = company.listen(lambda connection: [connection.recv(4096) for _ in range(2)])
-    done = cluster.ask(INSIDE, HTTPS_PROXY=f"http://127.0.0.1:{port}")
+def test_hanging_proxy_times_out(network: CorporateNetwork, cluster: ExposedNode) -> None:
+    port = network.listen(lambda connection: [connection.recv(4096) for _ in range(2)])
+    done = cluster.list_functions(INSIDE, HTTPS_PROXY=f"http://127.0.0.1:{port}")
     assert done.returncode == 0 and "took too long" in done.stderr
 
 
@@ -248,22 +254,22 @@ def intercept_tls(connection: socket.socket, company: CorporateNetwork) -> None:
     context.wrap_socket(connection, server_side=True).close()
 
 
-def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cluster: ExposedNode) -> None:
+def test_import_and_the_agent_go_through_the_proxy(network: CorporateNetwork, cluster: ExposedNode) -> None:
     value = {"password": new_value()}
-    file = company.folder / "placed"
-    with serving(company.certificate, ADDRESS) as vault:
+    file = network.folder / "placed"
+    with running_vault(network.certificate, ADDRESS) as vault:
         vault.secrets = {"db": [value]}
         run = Import(
             cluster.node,
             "",
             VAULT_ADDR=f"https://{OUTSIDE}:{vault.server_port}",
-            VAULT_CACERT=company.root,
-            HTTPS_PROXY=company.proxy.url,
+            VAULT_CACERT=network.root,
+            HTTPS_PROXY=network.proxy.url,
         )
-    assert run.outcome == (0, {"db": "created"}) and company.proxy.asked == [f"{OUTSIDE}:{vault.server_port}"]
+    assert run.outcome == (0, {"db": "created"}) and network.proxy.connect_targets == [f"{OUTSIDE}:{vault.server_port}"]
     command = [executable(), "agent", "--listen", "none", "--secret", f"db={file}"]
     with subprocess.Popen(
-        command, env=cluster.environment(OUTSIDE, HTTPS_PROXY=company.proxy.url), stderr=subprocess.DEVNULL
+        command, env=cluster.environment(OUTSIDE, HTTPS_PROXY=network.proxy.url), stderr=subprocess.DEVNULL
     ) as agent:
         try:
             wait_for(file.exists, 30, "the agent's file")
@@ -274,19 +280,19 @@ def test_import_and_the_agent_go_through_the_proxy(company: CorporateNetwork, cl
 
 
 def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
-    company: CorporateNetwork, cluster: ExposedNode, make_node
+    network: CorporateNetwork, cluster: ExposedNode, make_node
 ) -> None:
     kms = cluster.node
-    credentials = company.folder / "credentials"
-    header = company.folder / "header"
+    credentials = network.folder / "credentials"
+    header = network.folder / "header"
     credentials.touch(0o600)
     credentials.write_text(
         f"[default]\naws_access_key_id = {kms.access_key_id}\naws_secret_access_key = {kms.secret_access_key}\n"
     )
     header.write_text("Bearer word")
-    with receiving(company) as receiver:
-        receiver.willing.set()
-        sink, syslog = (company.expose(receiver.server_address[1]) for _ in range(2))
+    with running_sink(network) as receiver:
+        receiver.accepting.set()
+        sink, syslog = (network.expose(receiver.server_address[1]) for _ in range(2))
         node = make_node(
             options=[
                 *AUDITED,
@@ -297,10 +303,10 @@ def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
                 "--audit-syslog",
                 f"{INSIDE}:{syslog}",
                 "--audit-ca-file",
-                str(company.root),
+                str(network.root),
             ]
         )
-        node.start(environment={"HTTPS_PROXY": company.proxy.url})
+        node.start(environment={"HTTPS_PROXY": network.proxy.url})
         wait_for(lambda: receiver.posted and receiver.logged, 30, "the records")
         key = kms.client(service="kms").create_key()["KeyMetadata"]["KeyId"]
         stdout_of(
@@ -321,20 +327,20 @@ def test_kms_seal_and_audit_sink_use_the_proxy_but_syslog_does_not(
                 kms.ca_file,
                 "--credentials-file",
                 credentials,
-                HTTPS_PROXY=company.proxy.url,
+                HTTPS_PROXY=network.proxy.url,
             )
         )
         stdout_of(operator(node, "seal", "remove", "file"))
         node.stop()
-        node.start(environment={"HTTPS_PROXY": company.proxy.url}).stop()
-    assert set(company.proxy.asked) == {f"{OUTSIDE}:{sink}", f"{OUTSIDE}:{cluster.port}"}
+        node.start(environment={"HTTPS_PROXY": network.proxy.url}).stop()
+    assert set(network.proxy.connect_targets) == {f"{OUTSIDE}:{sink}", f"{OUTSIDE}:{cluster.port}"}
 
 
 def test_url_function_sends_only_allowed_addresses_to_the_proxy(
-    company: CorporateNetwork, cluster: ExposedNode
+    network: CorporateNetwork, cluster: ExposedNode
 ) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(*company.issue())
+    context.load_cert_chain(*network.issue())
 
     def answer(connection: socket.socket) -> None:
         with context.wrap_socket(connection, server_side=True) as secured:
@@ -343,7 +349,7 @@ def test_url_function_sends_only_allowed_addresses_to_the_proxy(
             while secured.recv(65536):
                 pass
 
-    port = company.expose(company.listen(answer))
+    port = network.expose(network.listen(answer))
     account = runner.Account(cluster.node)
     key = account.secrets.create_secret(Name="key", SecretString="k" * 32)["Name"]
     options = [
@@ -352,12 +358,12 @@ def test_url_function_sends_only_allowed_addresses_to_the_proxy(
         "--allow-url-host",
         "*.test",
         "--trust-file",
-        company.root,
+        network.root,
     ]
-    with runner.running(cluster.node, company.folder, *options, HTTPS_PROXY=company.proxy.url):
+    with runner.running_runner(cluster.node, network.folder, *options, HTTPS_PROXY=network.proxy.url):
         inside, local, outside = (
             account.invoke(account.function("conclave.url", URL=f"https://{host}:{port}", SIGNING_SECRET=key))
             for host in (INSIDE, LOCAL, OUTSIDE)
         )
     assert (inside.result, local.error, outside.error) == (1, "URL.NotAllowed", "URL.Unreachable")
-    assert set(company.proxy.asked) == {f"{OUTSIDE}:{cluster.port}", f"{ADDRESS}:{port}"}
+    assert set(network.proxy.connect_targets) == {f"{OUTSIDE}:{cluster.port}", f"{ADDRESS}:{port}"}

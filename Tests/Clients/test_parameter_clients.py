@@ -16,17 +16,17 @@ from support.node import Node, new_value
 from support.parameters import (
     RawSSM,
     User,
+    all_pages,
     arn,
-    every,
     get,
     history,
     new_level,
     new_path,
+    parameter_filter,
     put,
     statement,
     tag_list,
     tags,
-    where,
 )
 from test_awscli import AWS
 
@@ -150,7 +150,9 @@ def test_chamber_call_sequence_works(node, ssm):
         found = ssm.get_parameters(Names=[name], WithDecryption=True)["Parameters"]
         if not found:
             return None
-        [metadata] = every(ssm, "describe_parameters", ParameterFilters=[where("Path", service, option="OneLevel")])
+        [metadata] = all_pages(
+            ssm, "describe_parameters", ParameterFilters=[parameter_filter("Path", service, option="OneLevel")]
+        )
         assert metadata["Name"] == name and metadata["LastModifiedUser"] and metadata["LastModifiedDate"]
         return found[0]["Value"], int(metadata["Description"])
 
@@ -174,14 +176,20 @@ def test_chamber_call_sequence_works(node, ssm):
     ssm.add_tags_to_resource(ResourceType="Parameter", ResourceId=name, Tags=tag_list(team="blue"))
     assert tags(ssm, name) == {"team": "blue"}
     ssm.label_parameter_version(Name=name, ParameterVersion=1, Labels=["stable"])
-    for more, value in [({}, second), ({"ParameterFilters": [where("Label", "stable", option="Equals")]}, first)]:
+    for more, value in [
+        ({}, second),
+        ({"ParameterFilters": [parameter_filter("Label", "stable", option="Equals")]}, first),
+    ]:
         assert [
             one["Value"]
-            for one in every(ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)
+            for one in all_pages(ssm, "get_parameters_by_path", Path=service + "/", WithDecryption=True, **more)
         ] == [value]
     for start in ("/", service):
-        listed = every(
-            ssm, "describe_parameters", MaxResults=50, ParameterFilters=[where("Name", start, option="BeginsWith")]
+        listed = all_pages(
+            ssm,
+            "describe_parameters",
+            MaxResults=50,
+            ParameterFilters=[parameter_filter("Name", start, option="BeginsWith")],
         )
         assert name in [one["Name"] for one in listed]
     ssm.delete_parameter(Name=name)
@@ -208,9 +216,13 @@ def test_external_secrets_operator_call_sequence_works(node):
     assert [get(ssm, one)["Value"] for one in (name, f"{name}:1")] == [second, first]
     by_path = {"Path": path, "Recursive": True, "WithDecryption": True}
     assert outcome(ssm.get_parameters_by_path, **by_path) == "AccessDeniedException"
-    assert [one["Value"] for one in every(node.client(service="ssm"), "get_parameters_by_path", **by_path)] == [second]
-    for filters in ([], [where("tag:team", "blue", option="Equals")]):
-        found = every(ssm, "describe_parameters", ParameterFilters=[*filters, where("Path", path, option="Recursive")])
+    assert [one["Value"] for one in all_pages(node.client(service="ssm"), "get_parameters_by_path", **by_path)] == [
+        second
+    ]
+    for filters in ([], [parameter_filter("tag:team", "blue", option="Equals")]):
+        found = all_pages(
+            ssm, "describe_parameters", ParameterFilters=[*filters, parameter_filter("Path", path, option="Recursive")]
+        )
         assert [get(ssm, one["Name"])["Value"] for one in found] == [second]
 
     ssm.delete_parameter(Name=name)

@@ -10,7 +10,7 @@ import pytest
 
 from support.marks import LONG
 from support.node import Node
-from support.parameters import RawSSM, every, new_path, put, tag_list, where
+from support.parameters import RawSSM, all_pages, new_path, parameter_filter, put, tag_list
 from support.refusals import refusal, too_large, too_small
 
 pytestmark = pytest.mark.about("parameterstore")
@@ -62,10 +62,16 @@ def test_a_path_matches_whole_levels(ssm, root):
         ("/a/list", True, ""),
         ("/A", True, ""),
     ]:
-        assert leaf_names(every(ssm, "get_parameters_by_path", Path=root + path, Recursive=is_recursive)) == expected
+        assert (
+            leaf_names(all_pages(ssm, "get_parameters_by_path", Path=root + path, Recursive=is_recursive)) == expected
+        )
         option = "Recursive" if is_recursive else None
         assert (
-            leaf_names(every(ssm, "describe_parameters", ParameterFilters=[where("Path", root + path, option=option)]))
+            leaf_names(
+                all_pages(
+                    ssm, "describe_parameters", ParameterFilters=[parameter_filter("Path", root + path, option=option)]
+                )
+            )
             == expected
         )
 
@@ -78,50 +84,56 @@ def test_invalid_paths_are_rejected(ssm):
 
 def test_get_parameters_by_path_applies_filters(ssm, root):
     def found(*filters: dict) -> list[dict]:
-        return every(ssm, "get_parameters_by_path", Path=f"{root}/a", Recursive=True, ParameterFilters=filters)
+        return all_pages(ssm, "get_parameters_by_path", Path=f"{root}/a", Recursive=True, ParameterFilters=filters)
 
-    assert leaf_names(found(where("Type", "SecureString", "StringList"))) == "list secure"
-    assert leaf_names(found(where("Type", "String", option="BeginsWith"))) == "Number list"
+    assert leaf_names(found(parameter_filter("Type", "SecureString", "StringList"))) == "list secure"
+    assert leaf_names(found(parameter_filter("Type", "String", option="BeginsWith"))) == "Number list"
     assert (
-        leaf_names(found(where("KeyId", "alias/aws/ssm")))
-        == leaf_names(found(where("KeyId", "alias/", option="BeginsWith")))
+        leaf_names(found(parameter_filter("KeyId", "alias/aws/ssm")))
+        == leaf_names(found(parameter_filter("KeyId", "alias/", option="BeginsWith")))
         == "secure"
     )
-    assert leaf_names(found(where("Type", "String"), where("KeyId", "alias/aws/ssm"))) == ""
-    assert found(where("tag:team", "nobody")) == found() != []
-    [labelled] = found(where("Label", "old"))
+    assert leaf_names(found(parameter_filter("Type", "String"), parameter_filter("KeyId", "alias/aws/ssm"))) == ""
+    assert found(parameter_filter("tag:team", "nobody")) == found() != []
+    [labelled] = found(parameter_filter("Label", "old"))
     assert (labelled["Value"], labelled["Version"], labelled.get("Selector")) == ("1", 1, None)
 
 
 def test_describe_parameters_applies_filters(ssm, root):
     for filters, expected in [
-        ([where("Name", f"{root}/a", f"{root}/ab/x")], "a x"),
-        ([where("Name", f"{root}/a/", option="BeginsWith")], "Number list secure"),
-        ([where("Name", "NUMB", option="Contains")], "Number"),
-        ([where("Type", "StringList")], "list"),
-        ([where("KeyId", "alias/aws", option="BeginsWith")], "secure"),
-        ([where("Tier", "Advanced")], "secure"),
-        ([where("DataType", "integer")], "Number"),
-        ([where("DataType", "int", option="BeginsWith")], "Number"),
-        ([where("tag:team")], "list secure"),
-        ([where("tag:team", "blue")], "list"),
-        ([where("tag:team", "blue", option="BeginsWith")], "list"),
-        ([where("tag:team", "blue", "bluegreen"), where("tag:paid", "yes")], "list"),
-        ([where("tag:none")], ""),
+        ([parameter_filter("Name", f"{root}/a", f"{root}/ab/x")], "a x"),
+        ([parameter_filter("Name", f"{root}/a/", option="BeginsWith")], "Number list secure"),
+        ([parameter_filter("Name", "NUMB", option="Contains")], "Number"),
+        ([parameter_filter("Type", "StringList")], "list"),
+        ([parameter_filter("KeyId", "alias/aws", option="BeginsWith")], "secure"),
+        ([parameter_filter("Tier", "Advanced")], "secure"),
+        ([parameter_filter("DataType", "integer")], "Number"),
+        ([parameter_filter("DataType", "int", option="BeginsWith")], "Number"),
+        ([parameter_filter("tag:team")], "list secure"),
+        ([parameter_filter("tag:team", "blue")], "list"),
+        ([parameter_filter("tag:team", "blue", option="BeginsWith")], "list"),
+        ([parameter_filter("tag:team", "blue", "bluegreen"), parameter_filter("tag:paid", "yes")], "list"),
+        ([parameter_filter("tag:none")], ""),
     ]:
         assert (
             leaf_names(
-                every(ssm, "describe_parameters", ParameterFilters=[where("Path", root, option="Recursive"), *filters])
+                all_pages(
+                    ssm,
+                    "describe_parameters",
+                    ParameterFilters=[parameter_filter("Path", root, option="Recursive"), *filters],
+                )
             )
             == expected
         ), filters
-    legacy_filters = [where("Name", f"{root}/a/")]
-    assert leaf_names(every(ssm, "describe_parameters", Filters=legacy_filters)) == "Number list secure"
+    legacy_filters = [parameter_filter("Name", f"{root}/a/")]
+    assert leaf_names(all_pages(ssm, "describe_parameters", Filters=legacy_filters)) == "Number list secure"
     assert (
-        leaf_names(every(ssm, "describe_parameters", Filters=[*legacy_filters, where("Type", "SecureString")]))
+        leaf_names(
+            all_pages(ssm, "describe_parameters", Filters=[*legacy_filters, parameter_filter("Type", "SecureString")])
+        )
         == "secure"
     )
-    assert every(ssm, "describe_parameters", Shared=True) == []
+    assert all_pages(ssm, "describe_parameters", Shared=True) == []
 
 
 def test_invalid_filters_are_rejected(ssm):
@@ -134,19 +146,19 @@ def test_invalid_filters_are_rejected(ssm):
     for call, filters, code, text in [
         (
             describe,
-            [where("Label", "a")],
+            [parameter_filter("Label", "a")],
             "InvalidFilterKey",
             key.format("Label", "[Path, Name, Type, KeyId, Tier, DataType]"),
         ),
         *(
-            (by_path, [where(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]"))
+            (by_path, [parameter_filter(name, "a")], "InvalidFilterKey", key.format(name, "[Type, KeyId, Label]"))
             for name in ("Name", "Tier")
         ),
-        (by_path, [where("Type", "Str", option="BeginsWith")], "InvalidFilterValue", None),
+        (by_path, [parameter_filter("Type", "Str", option="BeginsWith")], "InvalidFilterValue", None),
         *(
             (
                 call,
-                [where("Type", "String", option="Contains")],
+                [parameter_filter("Type", "String", option="Contains")],
                 "InvalidFilterOption",
                 option.format("Contains") + " Valid options include: [BeginsWith, Equals].",
             )
@@ -154,33 +166,33 @@ def test_invalid_filters_are_rejected(ssm):
         ),
         (
             by_path,
-            [where("Label", "a", option="BeginsWith")],
+            [parameter_filter("Label", "a", option="BeginsWith")],
             "InvalidFilterOption",
             option.format("BeginsWith") + " Valid options include: [Equals].",
         ),
         (
             describe,
-            [where("Path", "/a", option="Equals")],
+            [parameter_filter("Path", "/a", option="Equals")],
             "InvalidFilterOption",
             option.format("Equals") + " Valid options include: [Recursive, OneLevel].",
         ),
         *(
             (describe, filters, [INVALID, "InvalidFilterKey", "InvalidFilterValue"], None)
             for filters in [
-                [where("Name", "a"), where("Name", "b")],
-                [where("Name")],
-                [where("Type", "Number")],
-                [where("Tier", "Gold")],
-                [where("Colour", "a")],
-                [where("Path", "a")],
-                [where("Name", *map(str, range(51)))],
+                [parameter_filter("Name", "a"), parameter_filter("Name", "b")],
+                [parameter_filter("Name")],
+                [parameter_filter("Type", "Number")],
+                [parameter_filter("Tier", "Gold")],
+                [parameter_filter("Colour", "a")],
+                [parameter_filter("Path", "a")],
+                [parameter_filter("Name", *map(str, range(51)))],
             ]
         ),
     ]:
         with refusal(code, text):
             call(ParameterFilters=filters)
     with refusal(INVALID, "You can use either Filters or ParameterFilters in a single request."):
-        describe(Filters=[where("Name", "a")], ParameterFilters=[where("Name", "a")])
+        describe(Filters=[parameter_filter("Name", "a")], ParameterFilters=[parameter_filter("Name", "a")])
 
 
 @pytest.mark.parametrize("operation", ["get_parameters_by_path", "describe_parameters"])
@@ -188,7 +200,11 @@ def test_pages_default_to_ten_and_deletions_cause_no_skips(node, ssm, operation)
     path = new_path()
     names = [f"{path}/{number:02d}" for number in range(25)]
     RawSSM(node).put_all(names)
-    members = {"Path": path} if operation == "get_parameters_by_path" else {"ParameterFilters": [where("Path", path)]}
+    members = (
+        {"Path": path}
+        if operation == "get_parameters_by_path"
+        else {"ParameterFilters": [parameter_filter("Path", path)]}
+    )
     page = getattr(ssm, operation)(**members)
     found = page["Parameters"]
     assert len(found) == 10
@@ -241,5 +257,5 @@ def test_page_latency_does_not_grow_with_the_parameter_count(own_node):
     assert store.call("GetParametersByPath", Path="/many") == {"Parameters": []}
     assert median(timed(Path="/many")[0] / timed(Path="/few")[0] for _ in range(50)) < 3
     assert "NextToken" in store.call(
-        "GetParametersByPath", Path="/many", Recursive=True, ParameterFilters=[where("Label", "none")]
+        "GetParametersByPath", Path="/many", Recursive=True, ParameterFilters=[parameter_filter("Label", "none")]
     )

@@ -14,7 +14,7 @@ import pytest
 from harness.program import read_status
 from support import findings
 from support.admin import admin_output
-from support.audit import AUDITED, awaited, metrics, receiving, records
+from support.audit import AUDITED, metrics, records, running_sink, wait_for_records
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
@@ -24,9 +24,9 @@ from support.node import MARKER, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
 from support.parameters import (
     User,
+    all_pages,
     arn,
-    described,
-    every,
+    describe_parameter,
     get,
     history,
     new_path,
@@ -36,7 +36,7 @@ from support.parameters import (
     tag_list,
     tags,
 )
-from support.release import LEVEL, previous
+from support.release import LEVEL, previous_executable
 from support.waiting import wait_for
 from test_explain import explain
 from test_watch_call import Watcher
@@ -49,8 +49,8 @@ def sink(tmp_path_factory):
     folder = tmp_path_factory.mktemp("sink")
     authority = Authority(folder)
     (folder / "header").write_text("Bearer word\n")
-    with receiving(authority) as receiver:
-        receiver.willing.set()
+    with running_sink(authority) as receiver:
+        receiver.accepting.set()
         receiver.options = [
             "--audit-sink",
             f"https://{receiver.address}/in",
@@ -114,7 +114,7 @@ def dump_parameters(node: Node, path: str) -> list[Any]:
     them in their state.
     """
     ssm = node.client(service="ssm")
-    found = every(ssm, "get_parameters_by_path", Path=path)
+    found = all_pages(ssm, "get_parameters_by_path", Path=path)
     assert len(found) == 5
     return [(one, history(ssm, one["Name"]), tags(ssm, one["Name"])) for one in found]
 
@@ -171,11 +171,11 @@ def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node,
 
     assert (sees_finding("ssm:DescribeParameters"), sees_finding("ssm:GetParameter")) == (True, False)
     for action, name in (("NotifyParameterPolicy", warned), ("ExpireParameter", expiring)):
-        [record] = awaited(node, action)
+        [record] = wait_for_records(node, action)
         assert (record["eventSource"], record["resources"][0]["ARN"]) == ("ssm.amazonaws.com", arn(node, name))
         assert set(record["additionalEventData"]) == {"policy", "policyType", "type"}
     assert outcome(ssm.get_parameter, Name=expiring) == "ParameterNotFound"
-    assert [policy["PolicyStatus"] for policy in described(ssm, warned)["Policies"]] == ["Pending", "Finished"]
+    assert [policy["PolicyStatus"] for policy in describe_parameter(ssm, warned)["Policies"]] == ["Pending", "Finished"]
     put(ssm, warned, Policies="[{}]")
     ssm.delete_parameter(Name=warned)
 
@@ -192,7 +192,10 @@ def test_notification_raises_a_finding_and_an_event_and_expiration_deletes(node,
     assert events(warned) == ["Create", "Delete", "ExpirationNotification", "LabelParameterVersion", "Update"]
     assert events(expiring) == ["Create", "Delete", "Expiration"]
     wait_for(
-        lambda: not findings.shown(node, "parameter-expires-soon"), findings.SECONDS, "the finding to end", every=0.5
+        lambda: not findings.findings_with_code(node, "parameter-expires-soon"),
+        findings.SECONDS,
+        "the finding to end",
+        every=0.5,
     )
 
 
@@ -204,13 +207,13 @@ def test_imminent_expiration_raises_a_finding_without_a_notification_policy(node
     # The finding appears in the last quarter of the version's lifetime.
     put(ssm, soon, Tier="Advanced", Policies=json.dumps([expiration(seconds=20)]))
     [finding] = wait_for(
-        lambda: findings.shown(node, "parameter-expires-soon", arn(node, soon)),
+        lambda: findings.findings_with_code(node, "parameter-expires-soon", arn(node, soon)),
         findings.SECONDS,
         "the finding",
         every=0.5,
     )
     assert finding["severity"] == "warning" and "will be deleted at" in finding["text"]
-    assert not findings.shown(node, "parameter-expires-soon", arn(node, distant))
+    assert not findings.findings_with_code(node, "parameter-expires-soon", arn(node, distant))
     ssm.delete_parameters(Names=[soon, distant])
 
 
@@ -276,37 +279,37 @@ def test_one_watch_cursor_covers_secrets_and_readable_parameters(node, ssm):
         for name in ("/hidden", "-beside", "-other", "/deep/one"):
             put(ssm, path + name)
         answer = connection.read_answer()
-    assert limited.take(answer) == [] and [change["Name"] for change in answer.json["ParameterChanges"]] == [
+    assert limited.read_changes(answer) == [] and [change["Name"] for change in answer.json["ParameterChanges"]] == [
         f"{path}/deep/one"
     ]
 
     node.client().create_secret(Name=secret, SecretString="x")
     ssm.label_parameter_version(Name=f"{path}/deep/one", Labels=["stable"])
     ssm.delete_parameter(Name=f"{path}/hidden")
-    assert "ParameterChanges" in (answer := limited.ask()).json and limited.take(answer) == []
+    assert "ParameterChanges" in (answer := limited.poll()).json and limited.read_changes(answer) == []
     assert [change["Labels"] for change in answer.json["ParameterChanges"]] == [{"stable": 1}]
     # After a restart the node has no changes in memory, and must find them in the stored state.
     node.stop()
     node.start(same_port=True)
-    answer = root.ask()
-    assert [change["Name"] for change in root.take(answer)] == [secret]
+    answer = root.poll()
+    assert [change["Name"] for change in root.read_changes(answer)] == [secret]
     assert [
         (change["Name"].removeprefix(path), change.get("Version"), change.get("Deleted"))
         for change in answer.json["ParameterChanges"]
     ] == [("-beside", 1, None), ("/deep/one", 1, None), ("/hidden", None, True)]
-    assert "ParameterChanges" not in root.ask().json
+    assert "ParameterChanges" not in root.poll().json
     for members in (
         {"ParameterNames": [f"{path}:1"]},
         {"ParameterNames": ["/aws/reference/secretsmanager/a"]},
         {"ParameterPaths": ["a"]},
     ):
-        assert root.ask(**members).code == "InvalidParameterException"
+        assert root.poll(**members).code == "InvalidParameterException"
 
 
 @LONG
 @pytest.mark.timeout(300)
 def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path):
-    last = previous("--0.8")
+    last = previous_executable("--0.8")
     cluster = Cluster(tmp_path, binary=last)
     new = executable()
     name = new_path()
@@ -323,7 +326,9 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
         second.client().create_secret(Name="kept", SecretString="value")
         ssm = upgrade(first)
         assert outcome(ssm.put_parameter, Name=name, Value="v", Type="String") == "UnknownOperationException"
-        assert outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and every(ssm, "describe_parameters") == []
+        assert (
+            outcome(ssm.get_parameter, Name=name) == "ParameterNotFound" and all_pages(ssm, "describe_parameters") == []
+        )
         assert get(ssm, "/aws/reference/secretsmanager/kept")["Value"] == "value"
         other = upgrade(second)
         wait_for(
@@ -340,7 +345,7 @@ def test_parameters_can_be_written_once_every_node_has_the_new_release(tmp_path)
 
 @LONG
 def test_string_list_whose_pattern_requires_a_comma_stays_writable_after_upgrade(make_node):
-    node = make_node(binary=previous("--last")).start()
+    node = make_node(binary=previous_executable("--last")).start()
     pair = "^[0-9]+,[0-9]+$"
     mismatch = "ParameterPatternMismatchException"
     put(node.client(service="ssm"), "/pair", Type="StringList", Value="80,443", AllowedPattern=pair)

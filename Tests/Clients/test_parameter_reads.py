@@ -10,7 +10,19 @@ import pytest
 
 from support.keys import make_key, outcome
 from support.node import MARKER, Node, new_name
-from support.parameters import RawSSM, User, arn, described, every, get, history, new_level, new_path, put, statement
+from support.parameters import (
+    RawSSM,
+    User,
+    all_pages,
+    arn,
+    describe_parameter,
+    get,
+    history,
+    new_level,
+    new_path,
+    put,
+    statement,
+)
 from support.refusals import refusal, too_long, violation
 from test_parameter_writes import BAD_NAME, INVALID
 
@@ -33,13 +45,13 @@ def test_leading_slash_is_optional_for_a_top_level_name(node, ssm):
     assert ssm.put_parameter(Name=name, Value="x", Overwrite=True)["Version"] == 2
     for spelling in (name, "/" + name):
         assert (get(ssm, spelling)["Name"], get(ssm, spelling)["ARN"]) == (spelling, arn(node, name))
-        assert described(ssm, spelling)["Name"] == history(ssm, spelling)[0]["Name"] == name
+        assert describe_parameter(ssm, spelling)["Name"] == history(ssm, spelling)[0]["Name"] == name
         with refusal(
             "ParameterVersionNotFound",
             f"Systems Manager could not find version 9 of {name}. Verify the version and try again.",
         ):
             get(ssm, f"{spelling}:9")
-    assert name in [one["Name"] for one in every(ssm, "get_parameters_by_path", Path="/")]
+    assert name in [one["Name"] for one in all_pages(ssm, "get_parameters_by_path", Path="/")]
     assert [one["Name"] for one in ssm.get_parameters(Names=[name, "/" + name, name])["Parameters"]] == [
         "/" + name,
         name,
@@ -123,7 +135,7 @@ def test_history_and_metadata_report_the_fields_of_each_version(node, ssm, name)
     second = put(writer.ssm, name, Type="SecureString", Description="d", AllowedPattern=".+", Tier="Advanced")
     ssm.label_parameter_version(Name=name, Labels=["live"])
     old, new = versions = history(ssm, name)
-    metadata = described(ssm, name)
+    metadata = describe_parameter(ssm, name)
     dates = [one.pop("LastModifiedDate") for one in (*versions, metadata)]
     assert dates[0] <= dates[1] == dates[2]
     common = {"Name": name, "DataType": "text", "Policies": []}
@@ -148,7 +160,7 @@ def test_history_and_metadata_report_the_fields_of_each_version(node, ssm, name)
         "KeyId": "alias/aws/ssm",
     }
     assert new == {**newest, "Value": second, "Labels": ["live"]} and metadata == {**newest, "ARN": arn(node, name)}
-    assert [one["Version"] for one in every(ssm, "get_parameter_history", Name=name, MaxResults=1)] == [1, 2]
+    assert [one["Version"] for one in all_pages(ssm, "get_parameter_history", Name=name, MaxResults=1)] == [1, 2]
 
 
 def test_raw_responses_match_aws(node, ssm, name):

@@ -7,10 +7,21 @@ from typing import Any
 
 import pytest
 
-from support.identities import as_somebody
-from support.keys import make_key, neighbour, outcome
+from support.identities import client_with_credentials
+from support.keys import make_key, new_account_root, outcome
 from support.node import Node
-from support.parameters import User, arn, every, get, new_path, parameter_policy, put, statement, tag_list, where
+from support.parameters import (
+    User,
+    all_pages,
+    arn,
+    get,
+    new_path,
+    parameter_filter,
+    parameter_policy,
+    put,
+    statement,
+    tag_list,
+)
 from support.refusals import refusal
 
 pytestmark = pytest.mark.about("parameterstore")
@@ -131,7 +142,7 @@ def test_get_by_path_authorizes_the_path_and_omits_denied_parameters(node, ssm, 
     def found(user: User) -> list[str]:
         return [
             one["Name"].removeprefix(name + "/")
-            for one in every(user.ssm, "get_parameters_by_path", Path=name, Recursive=True, MaxResults=1)
+            for one in all_pages(user.ssm, "get_parameters_by_path", Path=name, Recursive=True, MaxResults=1)
         ]
 
     by_path = statement("Allow", "GetParametersByPath", arn(node, name))
@@ -151,20 +162,26 @@ def test_get_by_path_authorizes_the_path_and_omits_denied_parameters(node, ssm, 
 
 def test_describe_needs_permission_on_all_resources(node, ssm, name):
     put(ssm, name)
-    filters = {"ParameterFilters": [where("Name", name)]}
+    filters = {"ParameterFilters": [parameter_filter("Name", name)]}
     assert (
         outcome(
             User(node, statement("Allow", "DescribeParameters", arn(node, name))).ssm.describe_parameters, **filters
         )
         == DENIED
     )
-    assert len(every(User(node, statement("Allow", "DescribeParameters")).ssm, "describe_parameters", **filters)) == 1
+    assert (
+        len(all_pages(User(node, statement("Allow", "DescribeParameters")).ssm, "describe_parameters", **filters)) == 1
+    )
 
 
 def test_parameters_are_isolated_between_accounts(node, ssm, name):
     value = put(ssm, name)
-    other = as_somebody(node, neighbour(node).credentials, "ssm")
-    assert every(other, "describe_parameters") == every(other, "get_parameters_by_path", Path="/", Recursive=True) == []
+    other = client_with_credentials(node, new_account_root(node).credentials, "ssm")
+    assert (
+        all_pages(other, "describe_parameters")
+        == all_pages(other, "get_parameters_by_path", Path="/", Recursive=True)
+        == []
+    )
     assert [outcome(other.get_parameter, Name=one) for one in (name, arn(node, name))] == ["ParameterNotFound", DENIED]
     put(other, name)
     assert get(ssm, name)["Value"] == value
@@ -230,7 +247,7 @@ def test_deny_on_delete_blocks_an_expiration_policy(node, ssm, name, denied):
     put(writer, f"{name}/other", **expires)
     put(ssm, f"{name}/kept", **expires)
     put(writer, f"{name}/kept")
-    assert [(one["Name"], one["Version"]) for one in every(ssm, "get_parameters_by_path", Path=name)] == [
+    assert [(one["Name"], one["Version"]) for one in all_pages(ssm, "get_parameters_by_path", Path=name)] == [
         (f"{name}/kept", 4),
         (f"{name}/other", 1),
     ]

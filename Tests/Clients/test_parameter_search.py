@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from support.denials import signed
+from support.denials import signed_call
 from support.node import Node, new_value
 from support.parameters import RawSSM, User, arn, new_path, put, statement, tag_list
 
@@ -32,7 +32,7 @@ def path(node: Node) -> str:
 def search(node: Node, who: User | None = None, call: str = "SearchParameters", **members: Any) -> dict:
     variables = who.variables if who else node.client_environment()
     key = {"AccessKeyId": variables["AWS_ACCESS_KEY_ID"], "SecretAccessKey": variables["AWS_SECRET_ACCESS_KEY"]}
-    return signed(node, key, "conclave", call, members).json
+    return signed_call(node, key, "conclave", call, members).json
 
 
 def names(answer: dict, path: str) -> list[str]:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import test_secret_watch
-from support.launched import IDLE, launched
+from support.launched import IDLE, run_script
 from support.manual import Terminal, blocks
 from support.marks import LONG
 from support.node import MARKER, Node, new_value
@@ -105,7 +105,7 @@ def test_run_restarts_when_a_parameter_changes_or_is_added(node, ssm, path, tmp_
     put(ssm, f"{path}/named", Value="one")
     put(ssm, f"{path}/folder/b", Value="one")
     options = ["--env", f"A=ssm:{path}/named", "--prefix", f"ssm:{path}/folder/", "--restart"]
-    with launched(node, tmp_path, *options, script=f'echo "$A $B $C"; {IDLE}') as program:
+    with run_script(node, tmp_path, *options, script=f'echo "$A $B $C"; {IDLE}') as program:
         program.wait_for("one one ")
         put(ssm, f"{path}/named", Value="two")
         program.wait_for("two one ")

@@ -19,7 +19,7 @@ from support.parameters import (
     RawSSM,
     User,
     arn,
-    described,
+    describe_parameter,
     get,
     history,
     new_level,
@@ -290,7 +290,7 @@ def test_aws_managed_key_is_accepted_by_id_arn_or_alias_arn(node, ssm, name):
     writer = User(node, statement("Allow", "PutParameter GetParameter"))
     for given in (key["KeyId"], key["Arn"], key["Arn"].split("key/")[0] + "alias/aws/ssm"):
         assert put(writer.ssm, name, Type="SecureString", KeyId=given) == get(writer.ssm, name)["Value"]
-        assert described(ssm, name)["KeyId"] == given
+        assert describe_parameter(ssm, name)["KeyId"] == given
 
 
 @pytest.mark.parametrize(
@@ -331,7 +331,7 @@ def test_overwrite_keeps_omitted_fields(node, ssm, name):
         ssm.put_parameter(Name=name, Value="b", Type="SecureString")
     made = ssm.put_parameter(Name=name, Value="a", Overwrite=True)
     assert (made["Version"], made["Tier"]) == (2, "Advanced")
-    found = described(ssm, name)
+    found = describe_parameter(ssm, name)
     assert (
         {member: found[member] for member in first} == first
         and len(found["Policies"]) == 1
@@ -339,7 +339,7 @@ def test_overwrite_keeps_omitted_fields(node, ssm, name):
     )
 
     ssm.put_parameter(Name=name, Value="1,2", Overwrite=True, Type="StringList", AllowedPattern="", Policies="[{}]")
-    found = described(ssm, name)
+    found = describe_parameter(ssm, name)
     assert (found["Type"], found["Policies"], found.get("AllowedPattern"), found.get("KeyId")) == (
         "StringList",
         [],
@@ -356,7 +356,10 @@ def test_overwrite_keeps_omitted_fields(node, ssm, name):
 def test_tier_depends_on_size_and_policies_and_cannot_be_downgraded(ssm, name):
     def tier(leaf: str, value: str, **members: str) -> str:
         chosen = ssm.put_parameter(Name=f"{name}/{leaf}", Value=value, **{"Type": "String", **members})["Tier"]
-        assert (get(ssm, f"{name}/{leaf}")["Value"], described(ssm, f"{name}/{leaf}")["Tier"]) == (value, chosen)
+        assert (get(ssm, f"{name}/{leaf}")["Value"], describe_parameter(ssm, f"{name}/{leaf}")["Tier"]) == (
+            value,
+            chosen,
+        )
         return chosen
 
     assert tier("characters", "€" * 4096) == tier("small", "x", Tier="Intelligent-Tiering") == "Standard"
@@ -443,7 +446,12 @@ def test_delete_removes_all_data_and_frees_the_name(ssm, name):
         with refusal("ParameterNotFound", ""):
             call(Name=name)
     put(ssm, name)
-    assert (get(ssm, name)["Version"], labels(ssm, name), tags(ssm, name), described(ssm, name).get("Description")) == (
+    assert (
+        get(ssm, name)["Version"],
+        labels(ssm, name),
+        tags(ssm, name),
+        describe_parameter(ssm, name).get("Description"),
+    ) == (
         1,
         [[]],
         {},
@@ -574,9 +582,9 @@ def test_policies_are_returned_and_replaced_on_overwrite(ssm, name):
         {"PolicyText": json.dumps(one, separators=(",", ":")), "PolicyType": one["Type"], "PolicyStatus": "Pending"}
         for one in (EXPIRATION_POLICY, before)
     ]
-    assert described(ssm, name)["Policies"] == history(ssm, name)[0]["Policies"] == expected
+    assert describe_parameter(ssm, name)["Policies"] == history(ssm, name)[0]["Policies"] == expected
     put(ssm, name, Policies=json.dumps([NO_CHANGE_POLICY]))
-    assert [one["PolicyType"] for one in described(ssm, name)["Policies"]] == ["NoChangeNotification"]
+    assert [one["PolicyType"] for one in describe_parameter(ssm, name)["Policies"]] == ["NoChangeNotification"]
 
 
 def test_expiry_deletes_unless_the_policy_was_removed(ssm, name):

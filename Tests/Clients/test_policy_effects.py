@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from support.functions import TRUST, policy, register
-from support.keys import let, make_key, outcome
+from support.keys import allow_statement, make_key, outcome
 from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
@@ -19,7 +19,7 @@ READ = "secretsmanager:GetSecretValue"
 
 
 def deny(action: str, condition: dict) -> dict:
-    return {**let("*", action, Condition=condition), "Effect": "Deny"}
+    return {**allow_statement("*", action, Condition=condition), "Effect": "Deny"}
 
 
 @pytest.mark.parametrize(("header", "key"), [("User-Agent", "aws:UserAgent"), ("Referer", "aws:Referer")])

@@ -17,9 +17,9 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from harness.network import free_ports
-from support.audit import awaited, metrics
+from support.audit import metrics, wait_for_records
 from support.cluster import Cluster
-from support.findings import WATCHED, shown, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import Node, new_name
 from support.operator import conclave, refusal
@@ -104,20 +104,20 @@ class Federation:
         return conclave(*arguments, "--data-dir", self.cluster.nodes[0].data, "--format", "json")
 
     # Runs a command that must succeed, and returns its parsed JSON output.
-    def told(self, *arguments: object) -> dict:
+    def run_json(self, *arguments: object) -> dict:
         done = self.run(*arguments)
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout)
 
     # Returns the arguments of `conclave provider allow` for this issuer.
-    def allowing(self, *options: object) -> tuple:
+    def allow_arguments(self, *options: object) -> tuple:
         return "provider", "allow", self.issuer.url, "--ca-file", self.issuer.ca_file, *options
 
     def allow(self, *options: object) -> dict:
-        return self.told(*self.allowing(*options))
+        return self.run_json(*self.allow_arguments(*options))
 
-    def listed(self) -> list[dict]:
-        return [one for one in self.told("provider", "list")["providers"] if one["issuer"] == self.issuer.url]
+    def list_entries(self) -> list[dict]:
+        return [one for one in self.run_json("provider", "list")["providers"] if one["issuer"] == self.issuer.url]
 
     def assume(self, token: str, node: int = 0) -> str:
         """Calls AssumeRoleWithWebIdentity once, without retries. Returns ACCEPTED or the error code."""
@@ -173,12 +173,12 @@ def test_only_an_allowed_issuer_is_contacted(platform):
         [issuer.host],
         [issuer.keys[0].id],
         False,
-    ) and platform.listed() == [entry]
+    ) and platform.list_entries() == [entry]
     assert issuer.keys[0].id in conclave("provider", "--data-dir", platform.cluster.nodes[1].data).stdout
     assert platform.assume_on_all_nodes(issuer.token()) == {ACCEPTED}
     assert platform.assume(issuer.token(aud="somebody-else")) == REFUSED
-    platform.told("provider", "remove", issuer.url + "/")
-    assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not platform.listed()
+    platform.run_json("provider", "remove", issuer.url + "/")
+    assert platform.assume_on_all_nodes(issuer.token()) == {REFUSED} and not platform.list_entries()
     assert issuer.calls == {DISCOVERY: 1, KEYS: 1} and issuer.authorizations == {None}
 
 
@@ -211,7 +211,7 @@ def test_no_call_fails_while_the_provider_rotates_its_keys(platform):
         for one in jobs:
             one.result()
     assert {result for _, _, result in results} == {ACCEPTED}
-    assert awaited(platform.cluster.nodes[0], "ProviderKeysChanged")
+    assert wait_for_records(platform.cluster.nodes[0], "ProviderKeysChanged")
 
 
 def test_a_token_without_a_key_id_finds_the_new_key(platform):
@@ -249,7 +249,7 @@ def test_stored_keys_work_during_an_outage_until_the_provider_withdraws_them(pla
     issuer.keys = [SigningKey()]
     issuer.faults = {}
     wait_for_no_finding(nodes[0], "provider-keys-stale", issuer.url)
-    assert platform.listed()[0]["keys"] == [issuer.keys[0].id] and "failure" not in platform.listed()[0]
+    assert platform.list_entries()[0]["keys"] == [issuer.keys[0].id] and "failure" not in platform.list_entries()[0]
     assert platform.assume_on_all_nodes(old) == {REFUSED}
 
 
@@ -303,7 +303,7 @@ def test_keys_on_another_host_need_that_host_allowed(platform, other_issuer, tmp
     issuer.document["jwks_uri"] = other_issuer.url + KEYS
     both.write_text(issuer.ca_file.read_text() + other_issuer.ca_file.read_text())
     assert (
-        f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allowing("--ca-file", both)))
+        f"add --allow-host {other_issuer.host}" in refusal(platform.run(*platform.allow_arguments("--ca-file", both)))
         and not other_issuer.calls
     )
     assert platform.allow("--ca-file", both, "--allow-host", other_issuer.host)["keys"] == [other_issuer.keys[0].id]
@@ -315,31 +315,34 @@ def test_invalid_provider_commands_leave_the_rule_unchanged(platform, other_issu
     before = platform.allow()
     for arguments, sentence in [
         (("provider", "allow", issuer.url), "give the provider's CA with --ca-file"),
-        (platform.allowing("--ca-file", other_issuer.ca_file), "certificate is not trusted"),
-        (platform.allowing("--ca-file", issuer.secret_file), "holds no PEM certificates"),
-        (platform.allowing("--allow-host", other_issuer.url), "--allow-host takes HOST or HOST:PORT"),
-        (platform.allowing("--every", "2d"), "between 1m and 24h"),
-        (platform.allowing("--token-file", "token"), "absolute path"),
-        (platform.allowing("--token-file", tmp_path / "missing"), "No such file"),
-        (platform.allowing("--token-file", private_file(tmp_path / "password", "not for providers")), "holds no JWT"),
+        (platform.allow_arguments("--ca-file", other_issuer.ca_file), "certificate is not trusted"),
+        (platform.allow_arguments("--ca-file", issuer.secret_file), "holds no PEM certificates"),
+        (platform.allow_arguments("--allow-host", other_issuer.url), "--allow-host takes HOST or HOST:PORT"),
+        (platform.allow_arguments("--every", "2d"), "between 1m and 24h"),
+        (platform.allow_arguments("--token-file", "token"), "absolute path"),
+        (platform.allow_arguments("--token-file", tmp_path / "missing"), "No such file"),
+        (
+            platform.allow_arguments("--token-file", private_file(tmp_path / "password", "not for providers")),
+            "holds no JWT",
+        ),
         (("provider", "allow", f"http://{issuer.host}"), "the issuer must be a URL"),
         (("provider", "refresh", other_issuer.url), "is not allowed"),
         (("provider", "remove", other_issuer.url), "is not allowed"),
     ]:
         assert sentence in refusal(platform.run(*arguments))
-    assert platform.listed() == [before] and issuer.authorizations == {None} and not other_issuer.calls
+    assert platform.list_entries() == [before] and issuer.authorizations == {None} and not other_issuer.calls
 
 
 def test_registered_keys_override_fetched_keys_until_removed(platform, other_issuer, tmp_path):
     issuer = platform.issuer
     file = tmp_path / "registered.jwks"
     file.write_text(json.dumps(other_issuer.key_set))
-    platform.told("access", "provider-keys", platform.arn, file)
+    platform.run_json("access", "provider-keys", platform.arn, file)
     assert platform.allow()["with_registered_keys"] == [platform.arn]
     registered = issuer.token(other_issuer.keys[0])
     fetched = issuer.token()
     assert (platform.assume(registered), platform.assume(fetched), issuer.calls[KEYS]) == (ACCEPTED, REFUSED, 1)
-    assert platform.told("access", "provider-keys", platform.arn, "--remove") == {
+    assert platform.run_json("access", "provider-keys", platform.arn, "--remove") == {
         "provider": platform.arn,
         "keys": [],
         "keys_fetched": True,
@@ -367,18 +370,18 @@ def test_sign_in_keeps_its_issuer_allowed_while_it_is_in_use(platform, other_iss
         )
 
     def allowed() -> list:
-        return [one["issuer"] for one in platform.told("provider", "list")["providers"] if one["keys"]]
+        return [one["issuer"] for one in platform.run_json("provider", "list")["providers"] if one["keys"]]
 
     issuer.document["token_endpoint"] = other_issuer.url + "/token"
     try:
         for provider in (other_issuer, issuer):
-            platform.told(*enable_arguments(provider, "--ca-file", provider.ca_file, "--force"))
+            platform.run_json(*enable_arguments(provider, "--ca-file", provider.ca_file, "--force"))
             wait_for(lambda: allowed() == [provider.url], 30, "the leader's first fetch", every=0.3)  # noqa: B023 - used at once
         assert f"--allow-host {other_issuer.host}" in wait_for_finding(node, "provider-not-allowed", "sign-in")["text"]
     finally:
-        platform.told("sign-in", "disable")
+        platform.run_json("sign-in", "disable")
     # The issuer stays allowed, because the account has an OIDC provider for it.
-    assert not platform.listed()[0]["only_for_sign_in"] and platform.assume(issuer.token()) == ACCEPTED
+    assert not platform.list_entries()[0]["only_for_sign_in"] and platform.assume(issuer.token()) == ACCEPTED
     platform.allow("--keys-url", issuer.url + KEYS)
     assert "skips discovery" in refusal(platform.run(*enable_arguments(issuer)))
 
@@ -448,5 +451,8 @@ def test_pod_joins_after_nodes_fetch_its_signing_key_with_a_bearer_token(make_no
         assert kubernetes.bearer not in first.log.read_text() + run("provider", "list").stdout
         assert run("provider", "remove", kubernetes.url).returncode == 0
         wait_for(
-            lambda: shown(first, "provider-not-allowed", "pods"), 30, "the finding that no pod can join", every=0.5
+            lambda: findings_with_code(first, "provider-not-allowed", "pods"),
+            30,
+            "the finding that no pod can join",
+            every=0.5,
         )

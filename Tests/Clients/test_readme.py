@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from support.databases import Database, PostgreSQL, serving
+from support.databases import Database, PostgreSQL, running_database
 from support.manual import Terminal, blocks
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
@@ -49,8 +49,8 @@ def checkout(tmp_path: Path, dev_ports: None) -> Iterator[Terminal]:
 
 @pytest.fixture
 def database() -> Iterator[Database]:
-    with serving(PostgreSQL) as server:
-        server.add(server.login("app").but(password="s3cret"))
+    with running_database(PostgreSQL) as server:
+        server.add(server.login("app").with_changes(password="s3cret"))
         yield server
 
 
@@ -81,7 +81,7 @@ def test_the_readme_works_from_top_to_bottom(checkout: Terminal, database: Datab
         "the rotation",
         every=0.5,
     )
-    assert not database.accepts(database.login("app").but(password="s3cret"))
+    assert not database.accepts(database.login("app").with_changes(password="s3cret"))
     assert "'app'" in checkout.run("python3 -", typed=application)
 
     assert "s3cret" in checkout.run(crash)

@@ -9,15 +9,15 @@ from typing import Any
 
 import pytest
 
-from support.findings import follow, wait_for_finding, wait_for_no_finding
+from support.findings import run_advice, wait_for_finding, wait_for_no_finding
 from support.functions import policy
-from support.keys import NOT_ALLOWED, let, make_key, neighbour, user
+from support.keys import NOT_ALLOWED, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 from test_import import run_import
 from test_status import run_in_terminal
@@ -117,7 +117,7 @@ def test_writes_to_the_primary_reach_the_replica(regions, home, away, name, valu
 
 
 def test_the_primary_shows_when_a_replica_was_last_read(regions, home, away, name, value):
-    regions.replicated(name, value)
+    regions.create_replicated(name, value)
     assert "LastAccessedDate" not in regions.status(name)
     assert value_of(away, name) == value
     day = wait_for(
@@ -141,7 +141,7 @@ def test_large_binary_values_replicate_unchanged(regions, home, away, name):
 
 
 def test_a_replica_is_read_only(regions, away, name, value):
-    regions.replicated(name, value)
+    regions.create_replicated(name, value)
     for change in (
         lambda: away.put_secret_value(SecretId=name, SecretString="x"),
         lambda: away.update_secret(SecretId=name, Description="x"),
@@ -158,7 +158,7 @@ def test_a_replica_is_read_only(regions, away, name, value):
 
 @LONG
 def test_broken_link_is_reported_and_loses_no_changes(regions, home, away, name, value):
-    regions.replicated(name, value)
+    regions.create_replicated(name, value)
     others = [new_name() for _ in range(5)]
     regions.cut()
     try:
@@ -170,7 +170,7 @@ def test_broken_link_is_reported_and_loses_no_changes(regions, home, away, name,
         assert "has not taken the last change yet" in regions.wait_for_status(name, "Failed")["StatusMessage"]
         assert value_of(away, name) == value, "the replica is read all the same"
         unreachable = wait_for_finding(regions.home, "region-unreachable", f"region {AWAY}")
-        assert "waits" in follow(unreachable)
+        assert "waits" in run_advice(unreachable)
         assert wait_for_finding(regions.home, "region-lagging", f"region {AWAY}")["advice"] == unreachable["advice"]
     finally:
         regions.heal()
@@ -268,7 +268,7 @@ def test_replication_needs_the_kms_keys_of_both_regions_enabled(regions, home, a
 def test_all_versions_of_a_replica_move_to_its_new_key(regions, home, away, name):
     """The versions are too large to fit in one replication batch."""
     values = {f"L{number}": str(number) * 60_000 for number in range(5)}
-    regions.replicated(name, "first")
+    regions.create_replicated(name, "first")
     for label, value in values.items():
         home.put_secret_value(SecretId=name, SecretString=value, VersionStages=[label])
     kms, key = new_key(regions.away)
@@ -296,11 +296,11 @@ def test_replicating_a_secret_needs_permission_to_decrypt_it(regions, home, name
 
 
 def test_secret_with_a_cross_account_replica_is_not_overwritten(regions, home, away, name, value):
-    other = neighbour(regions.away)
+    other = new_account_root(regions.away)
     primary = away.create_secret(Name=name, SecretString=value)["ARN"]
-    key = other.kms.create_key(Policy=policy(let(other.arn, "kms:*"), let(ACCOUNT, "kms:Encrypt")))["KeyMetadata"][
-        "Arn"
-    ]
+    key = other.kms.create_key(
+        Policy=policy(allow_statement(other.arn, "kms:*"), allow_statement(ACCOUNT, "kms:Encrypt"))
+    )["KeyMetadata"]["Arn"]
     replica = other.sm.create_secret(Name=name, KmsKeyId=key, CrossAccountPrimaryARN=primary)["ARN"]
     away.associate_cross_account_replica(SecretId=name, CrossAccountReplicaARN=replica)
     home.create_secret(
@@ -311,7 +311,7 @@ def test_secret_with_a_cross_account_replica_is_not_overwritten(regions, home, a
 
 
 def test_promoted_replica_becomes_independent(regions, home, away, name, value):
-    made = regions.replicated(name, value)
+    made = regions.create_replicated(name, value)
     with refusal(
         "InvalidParameterException",
         "Operation not permitted on a primary secret. Call must be made in replica secret's region.",
@@ -332,14 +332,14 @@ def test_promoted_replica_becomes_independent(regions, home, away, name, value):
 @LONG
 def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions, home, away, name, value):
     key = make_key(regions.home)
-    kept = regions.replicated(new_name(), value, KmsKeyId=key)["Name"]
-    regions.replicated(name, value, KmsKeyId=key)
+    kept = regions.create_replicated(new_name(), value, KmsKeyId=key)["Name"]
+    regions.create_replicated(name, value, KmsKeyId=key)
     regions.cut()
     try:
         late = home.put_secret_value(SecretId=name, SecretString="never arrived")["VersionId"]
-        plan = json.loads(regions.operate(regions.away, "promote", "--from", HOME, "--format", "json"))
+        plan = json.loads(regions.region_command(regions.away, "promote", "--from", HOME, "--format", "json"))
         assert plan["replicas"] > 0 and not plan["is_promoted"]
-        regions.operate(regions.away, "promote", "--from", HOME, "--accept-data-loss")
+        regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
         away.put_secret_value(SecretId=name, SecretString="newer")
     finally:
         regions.heal()
@@ -350,20 +350,20 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
         home.put_secret_value(SecretId=name, SecretString="x")
     assert value_of(home, name) == "never arrived"
     finding = wait_for_finding(regions.home, "region-rejoin-needed", f"region {AWAY}")
-    assert finding["severity"] == "critical" and "This is plan" in follow(finding)
+    assert finding["severity"] == "critical" and "This is plan" in run_advice(finding)
     assert (
         f"conclave region rejoin {AWAY}"
         in wait_for_finding(regions.away, "region-not-rejoined", f"region {HOME}")["advice"]
     )
-    assert f"Run: conclave region rejoin {AWAY}" in regions.operate(regions.home, "list")
+    assert f"Run: conclave region rejoin {AWAY}" in regions.region_command(regions.home, "list")
     assert "\x1b[31mrejoin\x1b[0m" in run_in_terminal(
         "region", "list", "--data-dir", regions.home.data, TERM="xterm", NO_COLOR=""
     )
-    plan = json.loads(regions.operate(regions.home, "rejoin", AWAY, "--format", "json"))
+    plan = json.loads(regions.region_command(regions.home, "rejoin", AWAY, "--format", "json"))
     assert [row["lost_versions"] for row in plan["secrets"] if row["name"] == name] == [[late]]
     regions.wait_until_delivered(regions.away)
     home.stop_replication_to_replica(SecretId=kept)
-    regions.operate(regions.home, "rejoin", AWAY, "--accept-data-loss")
+    regions.region_command(regions.home, "rejoin", AWAY, "--accept-data-loss")
     wait_for(lambda: value_of(home, name) == "newer", ARRIVES_SECONDS, "the former primary to follow")
     assert home.describe_secret(SecretId=name)["KmsKeyId"] == key
 
@@ -375,11 +375,11 @@ def test_former_primary_region_turns_read_only_and_follows_after_rejoin(regions,
     wait_for(lambda: value_of(home, kept) == "forced", ARRIVES_SECONDS, "the secret that was kept to be overwritten")
     wait_for_no_finding(regions.home, "region-rejoin-needed")
     wait_for_no_finding(regions.away, "region-not-rejoined")
-    assert not regions.ask(regions.home, "list")["regions"][0]["needs_rejoin"]
+    assert not regions.region_json(regions.home, "list")["regions"][0]["needs_rejoin"]
 
 
 def test_replicas_must_be_removed_before_their_primary_is_deleted(regions, home, away, name, value):
-    made = regions.replicated(name, value)
+    made = regions.create_replicated(name, value)
     for options in ({}, {"ForceDeleteWithoutRecovery": True}):
         with refusal(
             "InvalidParameterException",
@@ -394,7 +394,7 @@ def test_replicas_must_be_removed_before_their_primary_is_deleted(regions, home,
 
 def test_no_plaintext_value_is_written_to_disk(regions, name):
     value = new_value()
-    regions.replicated(name, value)
+    regions.create_replicated(name, value)
     for path in regions.directory.rglob("*"):
         # A file may vanish during the scan, since nodes rename and compress their audit files.
         with contextlib.suppress(FileNotFoundError):
@@ -404,13 +404,13 @@ def test_no_plaintext_value_is_written_to_disk(regions, name):
 def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp_path):
     same, changed, removed, moved, added = (new_name() for _ in range(5))
     for name in (same, changed, removed, moved):
-        regions.replicated(name, "old")
+        regions.create_replicated(name, "old")
     assert (
         conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", regions.away.data).returncode == 0
     )
     home.put_secret_value(SecretId=changed, SecretString="new")
     home.remove_regions_from_replication(SecretId=removed, RemoveReplicaRegions=[AWAY])
-    regions.replicated(added, "new")
+    regions.create_replicated(added, "new")
     wait_for(lambda: value_of(away, removed) is None, ARRIVES_SECONDS, "the replica to go")
     # After these calls, the snapshot holds the only copy of the secret `moved`.
     away.stop_replication_to_replica(SecretId=moved)
@@ -419,7 +419,7 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
     regions.wait_until_delivered(regions.home)
 
     regions.restore(regions.away, tmp_path / "snapshot")
-    follow(wait_for_finding(regions.away, "region-paused", f"region {HOME}"))
+    run_advice(wait_for_finding(regions.away, "region-paused", f"region {HOME}"))
     wait_for_no_finding(regions.away, "region-paused")
     regions.wait_until_delivered(regions.away)
     assert (value_of(away, moved), value_of(away, removed)) == ("old", "old")
@@ -437,12 +437,12 @@ def test_restored_region_catches_up_and_deletes_nothing(regions, home, away, tmp
 
 
 def test_replication_works_with_a_region_on_an_older_release(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous("--0.8"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
     try:
         new = regions.home.client()
         old = regions.away.client()
         kms, key = new_key(regions.home)
-        regions.replicated("ours", value, KmsKeyId=key)
+        regions.create_replicated("ours", value, KmsKeyId=key)
         assert value_of(old, "ours") == value
         old.create_secret(Name="theirs", SecretString=value, AddReplicaRegions=[{"Region": HOME, "KmsKeyId": key}])
         wait_for(lambda: value_of(new, "theirs") == value, ARRIVES_SECONDS, "the replica to arrive")

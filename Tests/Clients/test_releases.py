@@ -15,14 +15,14 @@ from support.contents import all_secrets, as_json
 from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave
-from support.release import ENTRIES, FIXTURES, LEVEL, VERSION, all_parameters, previous, status, unpack
+from support.release import ENTRIES, FIXTURES, LEVEL, VERSION, all_parameters, previous_executable, status, unpack
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
 
 
 @pytest.fixture(params=sorted(FIXTURES.glob("*.tar.xz")), ids=lambda file: file.name)
-def left(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
+def release_data(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     """Yields a stopped node with the data that a release wrote, and the contents that the release reported."""
     recorded = unpack(request.param, tmp_path)
     node = Node(tmp_path)
@@ -40,8 +40,11 @@ def without_deleted_secrets(contents: dict) -> dict:
 def check_identities(node: Node, told: dict) -> None:
     """Asserts that all recorded identities and the recorded function exist, and that the user's key still works."""
     if "user" in told:
-        assert as_json(identities.everybody(node)) == told["identities"]
-        assert identities.as_somebody(node, told["user"]).get_secret_value(SecretId="shared")["SecretString"] == "a"
+        assert as_json(identities.dump_identities(node)) == told["identities"]
+        assert (
+            identities.client_with_credentials(node, told["user"]).get_secret_value(SecretId="shared")["SecretString"]
+            == "a"
+        )
     if "function" in told:
         assert (
             node.client(service="lambda").get_function(FunctionName=told["function"])["Configuration"]["Handler"]
@@ -54,8 +57,8 @@ def is_migrated(node: Node) -> bool:
     return seen["level"] == LEVEL and not seen["migrating"]
 
 
-def test_old_data_directory_opens_with_all_its_data(left: Any) -> None:
-    node, recorded = left
+def test_old_data_directory_opens_with_all_its_data(release_data: Any) -> None:
+    node, recorded = release_data
     client = node.start().client()
     contents = without_deleted_secrets(all_secrets(client))
     assert contents and contents == without_deleted_secrets(recorded["contents"])
@@ -66,8 +69,8 @@ def test_old_data_directory_opens_with_all_its_data(left: Any) -> None:
     assert without_deleted_secrets(all_secrets(client)) == contents
 
 
-def test_old_snapshot_restores_with_all_its_data(left: Any) -> None:
-    node, recorded = left
+def test_old_snapshot_restores_with_all_its_data(release_data: Any) -> None:
+    node, recorded = release_data
     shutil.move(node.data / "seal.key", node.directory / "seal.key")
     shutil.rmtree(node.data)
     done = conclave(
@@ -94,9 +97,9 @@ def test_old_snapshot_restores_with_all_its_data(left: Any) -> None:
 
 
 @LONG
-@pytest.mark.parametrize("left", [FIXTURES / "0.4.0.tar.xz"], indirect=True)
-def test_upgrade_reports_which_node_it_waits_for(left: Any) -> None:
-    node, _ = left
+@pytest.mark.parametrize("release_data", [FIXTURES / "0.4.0.tar.xz"], indirect=True)
+def test_upgrade_reports_which_node_it_waits_for(release_data: Any) -> None:
+    node, _ = release_data
     node.peer_address = f"127.0.0.1:{free_ports(1)[0]}"
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     token = conclave("cluster", "token", "create", "--data-dir", node.start().data).stdout.strip()
@@ -119,13 +122,13 @@ def test_upgrade_reports_which_node_it_waits_for(left: Any) -> None:
         second.end()
 
 
-def test_replaying_an_old_log_gives_the_same_state_hash(left: Any) -> None:
+def test_replaying_an_old_log_gives_the_same_state_hash(release_data: Any) -> None:
     """The state must match byte for byte, or nodes on different releases would consider each other's state damaged.
 
     If this fails, a rule of `apply` or the encoding of a row was changed for entries of an older feature level: see
     FeatureLevel.swift.
     """
-    node, recorded = left
+    node, recorded = release_data
     shutil.rmtree(node.data / "state")
     (node.data / "state").mkdir(mode=0o700)
     # Hold the upgrade, which would otherwise append entries that the old release did not write.
@@ -141,11 +144,11 @@ def test_replaying_an_old_log_gives_the_same_state_hash(left: Any) -> None:
 
 # Uses the data of the release that ./Cluster/previous provides.
 @LONG
-@pytest.mark.parametrize("left", [FIXTURES / "0.1.0.tar.xz"], indirect=True)
-def test_single_node_can_be_downgraded_only_while_the_upgrade_is_held(left: Any) -> None:
+@pytest.mark.parametrize("release_data", [FIXTURES / "0.1.0.tar.xz"], indirect=True)
+def test_single_node_can_be_downgraded_only_while_the_upgrade_is_held(release_data: Any) -> None:
     """Unless the upgrade is held, a single node activates it by itself, and the old release then refuses to start."""
-    old = previous()
-    node, _ = left
+    old = previous_executable()
+    node, _ = release_data
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     for binary in (node.binary, old, node.binary):
         node.binary = binary

@@ -12,14 +12,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from support.audit import awaited, records
+from support.audit import records, wait_for_records
 from support.cluster import Cluster
-from support.identities import as_somebody, document
-from support.keys import Identity, let, neighbour, user
+from support.identities import client_with_credentials, document
+from support.keys import Identity, allow_statement, new_account_root, user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_value, with_options
 from support.operator import conclave, refusal
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
@@ -52,11 +52,11 @@ def remote_environment(node: Node, who: Identity) -> dict:
     }
 
 
-def remote(node: Node, who: Identity, *arguments: object) -> subprocess.CompletedProcess:
+def run_remote(node: Node, who: Identity, *arguments: object) -> subprocess.CompletedProcess:
     return conclave(*arguments, **remote_environment(node, who))
 
 
-def local(node: Node, *arguments: object) -> subprocess.CompletedProcess:
+def run_local(node: Node, *arguments: object) -> subprocess.CompletedProcess:
     return conclave(*arguments, "--data-dir", node.data)
 
 
@@ -75,7 +75,7 @@ def call(node: Node, who: Identity, operation: str, members: dict):
 
 def create_named_user(node: Node, name: str, *actions: str, of: Identity | None = None) -> Identity:
     """Creates a user who is allowed these actions. Without actions, the user gets only the auditor policy."""
-    iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
+    iam = client_with_credentials(node, of.credentials, "iam") if of else node.client(service="iam")
     arn = iam.create_user(UserName=name, Path="/people/")["User"]["Arn"]
     if actions:
         iam.put_user_policy(
@@ -87,7 +87,7 @@ def create_named_user(node: Node, name: str, *actions: str, of: Identity | None 
 
 
 @pytest.fixture(scope="module")
-def world(tmp_path_factory):
+def deployment(tmp_path_factory):
     """A three-node cluster with two accounts. The first is the cluster account. The second shares a secret with it, and
     has its own auditor.
     """
@@ -112,17 +112,20 @@ def world(tmp_path_factory):
             PolicyName="read",
             PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
         )
-        session = as_somebody(node, ann.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="job")[
-            "Credentials"
-        ]
+        session = client_with_credentials(node, ann.credentials, "sts").assume_role(
+            RoleArn=role, RoleSessionName="job"
+        )["Credentials"]
         for each, name in zip(cluster.nodes, arns):
-            as_somebody(each, ann.credentials).get_secret_value(SecretId=name)
-        as_somebody(node, session).get_secret_value(SecretId="prod/web")
+            client_with_credentials(each, ann.credentials).get_secret_value(SecretId=name)
+        client_with_credentials(node, session).get_secret_value(SecretId="prod/web")
 
-        other = neighbour(node)
+        other = new_account_root(node)
         key = other.kms.create_key(
             Policy=json.dumps(
-                {"Version": "2012-10-17", "Statement": [let(other.arn, "kms:*"), let(ACCOUNT, "kms:Decrypt")]}
+                {
+                    "Version": "2012-10-17",
+                    "Statement": [allow_statement(other.arn, "kms:*"), allow_statement(ACCOUNT, "kms:Decrypt")],
+                }
             )
         )["KeyMetadata"]["Arn"]
         theirs = other.sm.create_secret(Name="theirs", SecretString=new_value(), KmsKeyId=key)["ARN"]
@@ -130,8 +133,8 @@ def world(tmp_path_factory):
         other.sm.put_resource_policy(SecretId=theirs, ResourcePolicy=sharing)
         # This call writes one audit record that names secrets of both accounts.
         assert len(ann.sm.batch_get_secret_value(SecretIdList=[theirs, arns["prod/web"]])["SecretValues"]) == 2
-        assert local(node, "cluster", "account", "set", ACCOUNT).returncode == 0
-        assert local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
+        assert run_local(node, "cluster", "account", "set", ACCOUNT).returncode == 0
+        assert run_local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
         wait_for(lambda: list(shared.glob("*.snapshot")), 30, "a snapshot")
         yield SimpleNamespace(
             cluster=cluster,
@@ -149,10 +152,10 @@ def world(tmp_path_factory):
         cluster.end()
 
 
-def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
-    node = world.cluster.nodes[2]
-    auditor = world.auditor
-    done = remote(
+def test_auditor_sees_who_read_a_secret_but_cannot_read_values(deployment):
+    node = deployment.cluster.nodes[2]
+    auditor = deployment.auditor
+    done = run_remote(
         node,
         auditor,
         "audit",
@@ -167,15 +170,17 @@ def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
     assert done.returncode == 0, done.stderr
     rows = [line.split() for line in done.stdout.splitlines()[1:]]
     assert [(row[2], row[-1]) for row in rows] == [
-        (world.ann.arn, "prod/payments/db"),
-        (world.ann.arn, "prod/payments/api"),
+        (deployment.ann.arn, "prod/payments/db"),
+        (deployment.ann.arn, "prod/payments/api"),
     ]
-    [use] = json_lines(remote(node, auditor, "secret", "usage", "prod/payments/db", "--format", "json"))[0]["secrets"]
-    assert use["readers"] == [world.ann.arn]
-    parameters = as_somebody(node, auditor.credentials, "ssm")
-    node.client(service="ssm").put_parameter(Name="/prod/host", Type="String", Value=world.value)
+    [use] = json_lines(run_remote(node, auditor, "secret", "usage", "prod/payments/db", "--format", "json"))[0][
+        "secrets"
+    ]
+    assert use["readers"] == [deployment.ann.arn]
+    parameters = client_with_credentials(node, auditor.credentials, "ssm")
+    node.client(service="ssm").put_parameter(Name="/prod/host", Type="String", Value=deployment.value)
     listed = parameters.describe_parameters()["Parameters"]
-    assert [each["Name"] for each in listed] == ["/prod/host"] and world.value not in str(listed)
+    assert [each["Name"] for each in listed] == ["/prod/host"] and deployment.value not in str(listed)
     for attempt in (
         lambda: parameters.get_parameter(Name="/prod/host"),
         lambda: parameters.get_parameter_history(Name="/prod/host"),
@@ -186,18 +191,18 @@ def test_auditor_sees_who_read_a_secret_but_cannot_read_values(world):
     ):
         with pytest.raises(Exception, match="AccessDenied"):
             attempt()
-    assert world.value not in remote(node, auditor, "audit", "export").stdout
+    assert deployment.value not in run_remote(node, auditor, "audit", "export").stdout
     search_record = records(node, "--action", "SearchAuditRecords", "--principal", "auditor")[0]
     assert (search_record["requestParameters"]["secret"], search_record["readOnly"]) == ("prod/payments/*", True)
 
 
 @LONG
 @pytest.mark.parametrize("command", ACTION_BY_COMMAND, ids=lambda command: " ".join(command[:3]))
-def test_command_needs_its_permission_and_matches_the_local_output(world, command):
-    node = world.node
+def test_command_needs_its_permission_and_matches_the_local_output(deployment, command):
+    node = deployment.node
     right = f"conclave:{ACTION_BY_COMMAND[command]}"
     others = {f"conclave:{name}" for name in ACTION_BY_COMMAND.values()} - {right}
-    error = refusal(remote(node, user(node, *others, "cloudtrail:*", "conclave:DescribeCluster"), *command))
+    error = refusal(run_remote(node, user(node, *others, "cloudtrail:*", "conclave:DescribeCluster"), *command))
     assert f"not authorized to perform: {right}" in error
     entitled = user(node, right, *(["secretsmanager:DescribeSecret"] if "who-can" in command else []))
 
@@ -215,47 +220,49 @@ def test_command_needs_its_permission_and_matches_the_local_output(world, comman
     # Comparing JSON is enough, since the text output is rendered from the same answer.
     arguments = (*command, "--format", "json")
     wait_for(
-        lambda: stable_output(remote(node, entitled, *arguments)) == stable_output(local(node, *arguments)),
+        lambda: stable_output(run_remote(node, entitled, *arguments)) == stable_output(run_local(node, *arguments)),
         20,
         "the same over both ways",
     )
 
 
 @LONG
-def test_audit_search_accepts_patterns_and_informal_names(world):
+def test_audit_search_accepts_patterns_and_informal_names(deployment):
     def found(*options: str) -> list[str]:
         return [
             record["requestParameters"]["secretId"]
-            for record in records(world.node, *READ_FILTER, "--outcome", "ok", *options)
+            for record in records(deployment.node, *READ_FILTER, "--outcome", "ok", *options)
         ]
 
-    everything = list(world.arns)
-    assert found("--secret", "prod/*/??") == found("--secret", world.node.arn("*/db")) == everything[:1]
+    everything = list(deployment.arns)
+    assert found("--secret", "prod/*/??") == found("--secret", deployment.node.arn("*/db")) == everything[:1]
     assert found("--secret", "PROD/*") == found("--secret", "prod/payments") == found("--until", "yesterday") == []
     assert found("--principal", "ANN") == found("--principal", "user/ann") == found("--principal", "a*") == everything
-    assert found("--principal", world.ann.credentials["AccessKeyId"]) == everything
+    assert found("--principal", deployment.ann.credentials["AccessKeyId"]) == everything
     for name in ("deployer", "role/DEPLOYER", "deployer/job", "JOB"):
         assert found("--principal", name) == ["prod/web"], name
     assert found("--principal", "role/ann") == found("--principal", "root") == []
     for action in ("createsecret", "SecretsManager:CREATESECRET", "create-secret", "secretsmanager:Create*"):
-        assert len(records(world.node, "--action", action, "--principal", "root")) == 4, action
+        assert len(records(deployment.node, "--action", action, "--principal", "root")) == 4, action
     assert (
-        records(world.node, "--action", "setclusteraccount", "--since", "Yesterday")[0]["additionalEventData"][
+        records(deployment.node, "--action", "setclusteraccount", "--since", "Yesterday")[0]["additionalEventData"][
             "account"
         ]
         == ACCOUNT
     )
-    assert "not a time" in refusal(local(world.node, "audit", "search", "--since", "tomorrow"))
-    assert "too long" in refusal(local(world.node, "audit", "search", "--secret", "*" * 300))
-    uses = json_lines(local(world.node, "secret", "usage", "prod/payments/*", "--format", "json"))[0]["secrets"]
+    assert "not a time" in refusal(run_local(deployment.node, "audit", "search", "--since", "tomorrow"))
+    assert "too long" in refusal(run_local(deployment.node, "audit", "search", "--secret", "*" * 300))
+    uses = json_lines(run_local(deployment.node, "secret", "usage", "prod/payments/*", "--format", "json"))[0][
+        "secrets"
+    ]
     assert [use["name"] for use in uses] == sorted(everything[:2])
 
 
-def test_pagination_returns_each_record_once_with_opaque_tokens(world):
+def test_pagination_returns_each_record_once_with_opaque_tokens(deployment):
     for order in ("oldest", "newest"):
         query = {"action": "GetSecretValue", "order": order, "limit": 1}
         found = []
-        page = json.loads(call(world.node, world.auditor, "SearchAuditRecords", query).body)
+        page = json.loads(call(deployment.node, deployment.auditor, "SearchAuditRecords", query).body)
         token = page["next_token"]
         while True:
             found += [record["event_id"] for record in page["records"]]
@@ -263,26 +270,28 @@ def test_pagination_returns_each_record_once_with_opaque_tokens(world):
                 break
             # Every node accepts a token that another node issued.
             more = {**query, "next_token": page["next_token"]}
-            page = json.loads(call(world.cluster.nodes[len(found) % 3], world.auditor, "SearchAuditRecords", more).body)
+            page = json.loads(
+                call(deployment.cluster.nodes[len(found) % 3], deployment.auditor, "SearchAuditRecords", more).body
+            )
         assert found[:: 1 if order == "oldest" else -1] == [
-            record["eventID"] for record in records(world.node, *READ_FILTER)
+            record["eventID"] for record in records(deployment.node, *READ_FILTER)
         ]
     assert b"positions" not in base64.b64decode(token)
     for who, members, code in (
-        (world.tenant, {**query, "next_token": token}, "InvalidNextToken"),
-        (world.auditor, {"next_token": token}, "InvalidNextToken"),
-        (world.auditor, {"Secret": "x"}, "no member 'Secret'"),
-        (world.auditor, {"limit": "1"}, "ValidationException"),
-        (world.auditor, {"limit": 0}, "InvalidRequest"),
-        (world.auditor, {"secret": "a" * 20_000}, "ValidationException"),
+        (deployment.tenant, {**query, "next_token": token}, "InvalidNextToken"),
+        (deployment.auditor, {"next_token": token}, "InvalidNextToken"),
+        (deployment.auditor, {"Secret": "x"}, "no member 'Secret'"),
+        (deployment.auditor, {"limit": "1"}, "ValidationException"),
+        (deployment.auditor, {"limit": 0}, "InvalidRequest"),
+        (deployment.auditor, {"secret": "a" * 20_000}, "ValidationException"),
     ):
-        answer = call(world.node, who, "SearchAuditRecords", members)
+        answer = call(deployment.node, who, "SearchAuditRecords", members)
         assert answer.status == 400 and code.encode() in answer.body, answer.body
 
 
-def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
+def test_audit_tail_follows_without_looping_on_its_own_records(deployment, tmp_path):
     output = tmp_path / "shown"
-    node = world.node
+    node = deployment.node
     follower = user(node, "conclave:SearchAuditRecords")
     environment = {**node.client_environment(), **remote_environment(node, follower)}
     with (
@@ -291,7 +300,7 @@ def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
     ):
         try:
             wait_for(lambda: len(output.read_text().splitlines()) >= 10, 30, "the last ten records")
-            world.cluster.nodes[1].client().get_random_password()
+            deployment.cluster.nodes[1].client().get_random_password()
             wait_for(lambda: "GetRandomPassword" in output.read_text(), 30, "the new record")
         finally:
             tail.terminate()
@@ -307,10 +316,10 @@ def test_audit_tail_follows_without_looping_on_its_own_records(world, tmp_path):
     assert [len(page["records"]) for page in pages] == [0, 1, 0, 0]
 
 
-def test_a_second_account_sees_nothing_of_the_first(world):
-    node = world.node
-    tenant = world.tenant
-    number = world.other.arn.split(":")[4]
+def test_a_second_account_sees_nothing_of_the_first(deployment):
+    node = deployment.node
+    tenant = deployment.tenant
+    number = deployment.other.arn.split(":")[4]
     reports = {}
     for command in (
         "status",
@@ -321,16 +330,16 @@ def test_a_second_account_sees_nothing_of_the_first(world):
         "audit verify",
         "audit export",
     ):
-        done = remote(node, tenant, *command.split(), "--format", "json")
+        done = run_remote(node, tenant, *command.split(), "--format", "json")
         reports[command] = json_lines(done)[0]
         for word in ("prod/", "Ann", "Deployer", "auditor", "state_hash", "_record", '"conclave":{', str(node.data)):
             assert word not in done.stdout + done.stderr, (command, word)
 
     def export(*options: str) -> list[dict]:
-        return json_lines(remote(node, tenant, "audit", "export", *options))
+        return json_lines(run_remote(node, tenant, "audit", "export", *options))
 
     [read] = export("--action", "BatchGetSecretValue", "--secret", "th*")
-    events = as_somebody(node, tenant.credentials, "cloudtrail").lookup_events(
+    events = client_with_credentials(node, tenant.credentials, "cloudtrail").lookup_events(
         LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "BatchGetSecretValue"}]
     )["Events"]
     assert [read] == [json.loads(event["CloudTrailEvent"]) for event in events] and read["userIdentity"][
@@ -338,23 +347,25 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     ] == "AWSAccount"
     # Filters must not match the fields that are redacted for this account.
     assert export("--secret", "prod/*") == export("--secret", "prod/web") == []
-    assert export("--principal", "ann") == export("--principal", world.ann.arn) == []
-    table = remote(node, tenant, "audit", "search", "--action", "BatchGetSecretValue").stdout.splitlines()[1].split()
+    assert export("--principal", "ann") == export("--principal", deployment.ann.arn) == []
+    table = (
+        run_remote(node, tenant, "audit", "search", "--action", "BatchGetSecretValue").stdout.splitlines()[1].split()
+    )
     assert table[1:] == ["-", "account", ACCOUNT, "127.0.0.1", "BatchGetSecretValue", "ok", "theirs"]
     [use] = reports["secret usage"]["secrets"]
-    assert (use["arn"], use["readers"]) == (world.theirs, [f"arn:aws:iam::{ACCOUNT}:root"])
+    assert (use["arn"], use["readers"]) == (deployment.theirs, [f"arn:aws:iam::{ACCOUNT}:root"])
     assert {row["account"] for row in reports["audit cost"]["months"]} == {number}
     assert {row["state"] for row in reports["audit verify"]["nodes"]} == {"intact"}
     report = reports["status"]
     assert "cluster" not in report and report["findings"] == [] and "cluster account set" in report["notice"]
-    assert "cluster account set" in refusal(remote(node, tenant, "operator", "snapshot", "list"))
+    assert "cluster account set" in refusal(run_remote(node, tenant, "operator", "snapshot", "list"))
     assert all(
         b"cluster account set" in call(node, tenant, operation, {}).body
         for operation in ("DescribeBackups", "ListSeals")
     )
 
     def error_of(*arguments: str) -> str:
-        return refusal(remote(node, tenant, *arguments))
+        return refusal(run_remote(node, tenant, *arguments))
 
     def explain(principal: str, resource: str, action: str = "GetSecretValue") -> str:
         return error_of("access", "explain", "--principal", principal, "--action", action, "--resource", resource)
@@ -362,13 +373,15 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     # The error is the same whether or not the principal or resource exists.
     assert explain("ann", "theirs").replace("ann", "none") == explain("none", "theirs")
     assert error_of("secret", "usage", "prod/web").replace("prod/web", "none") == error_of("secret", "usage", "none")
-    reference = f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{world.arns['prod/web']}"
+    reference = (
+        f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{deployment.arns['prod/web']}"
+    )
     assert (
         len(
             {
-                explain(world.ann.arn, "theirs"),
-                explain(world.ann.arn + "x", "theirs"),
-                explain("tenant", world.arns["prod/web"]),
+                explain(deployment.ann.arn, "theirs"),
+                explain(deployment.ann.arn + "x", "theirs"),
+                explain("tenant", deployment.arns["prod/web"]),
                 explain("tenant", node.arn("none")),
             }
         )
@@ -376,7 +389,7 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     )
     # As in the real call, the secret name in a reference ends at the first colon, so it cannot address another
     # account's secret.
-    output = remote(
+    output = run_remote(
         node,
         tenant,
         "access",
@@ -391,20 +404,20 @@ def test_a_second_account_sees_nothing_of_the_first(world):
     assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in output
 
 
-def test_only_the_cluster_account_sees_other_accounts(world):
-    node = world.node
+def test_only_the_cluster_account_sees_other_accounts(deployment):
+    node = deployment.node
     explain_command = ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
-    foreign = world.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
-    world.other.kms.put_key_policy(
+    foreign = deployment.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
+    deployment.other.kms.put_key_policy(
         KeyId=foreign,
         PolicyName="default",
         Policy=json.dumps(
             {
                 "Version": "2012-10-17",
                 "Statement": [
-                    let(world.other.arn, "kms:*"),
-                    let(ACCOUNT, "kms:*"),
-                    let(world.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement"),
+                    allow_statement(deployment.other.arn, "kms:*"),
+                    allow_statement(ACCOUNT, "kms:*"),
+                    allow_statement(deployment.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement"),
                 ],
             }
         ),
@@ -413,75 +426,82 @@ def test_only_the_cluster_account_sees_other_accounts(world):
 
     def sees_all() -> list[bool]:
         return [
-            "theirs" in remote(node, world.auditor, "secret", "usage").stdout,
-            "tenant" in remote(node, world.auditor, "audit", "export").stdout,
-            "TheirStatement" in remote(node, world.auditor, *explain_command, "lent").stdout,
-            remote(node, world.auditor, "operator", "snapshot", "list").returncode == 0,
+            "theirs" in run_remote(node, deployment.auditor, "secret", "usage").stdout,
+            "tenant" in run_remote(node, deployment.auditor, "audit", "export").stdout,
+            "TheirStatement" in run_remote(node, deployment.auditor, *explain_command, "lent").stdout,
+            run_remote(node, deployment.auditor, "operator", "snapshot", "list").returncode == 0,
         ]
 
     try:
         assert sees_all() == [True] * 4
-        [listed] = json_lines(remote(node, world.auditor, "operator", "snapshot", "list", "--format", "json"))[0][
-            "snapshots"
-        ]
-        assert (world.shared / listed["file"]).stat().st_size == listed["bytes"]
+        [listed] = json_lines(run_remote(node, deployment.auditor, "operator", "snapshot", "list", "--format", "json"))[
+            0
+        ]["snapshots"]
+        assert (deployment.shared / listed["file"]).stat().st_size == listed["bytes"]
         assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
-        backups = call(node, world.auditor, "DescribeBackups", {}).json
+        backups = call(node, deployment.auditor, "DescribeBackups", {}).json
         assert (
-            backups == json_lines(local(node, "operator", "snapshot", "schedule", "--format", "json"))[0]
+            backups == json_lines(run_local(node, "operator", "snapshot", "schedule", "--format", "json"))[0]
             and backups["saved_at"]
         )
-        seals = call(node, world.auditor, "ListSeals", {}).json["seals"]
+        seals = call(node, deployment.auditor, "ListSeals", {}).json["seals"]
         assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
-        assert "no account 000000000009" in refusal(local(node, "cluster", "account", "set", "000000000009"))
-        assert "twelve digits" in refusal(local(node, "cluster", "account", "set", "ann"))
-        assert json_lines(local(world.cluster.nodes[1], "cluster", "account", "unset", "--format", "json")) == [{}]
+        assert "no account 000000000009" in refusal(run_local(node, "cluster", "account", "set", "000000000009"))
+        assert "twelve digits" in refusal(run_local(node, "cluster", "account", "set", "ann"))
+        assert json_lines(
+            run_local(deployment.cluster.nodes[1], "cluster", "account", "unset", "--format", "json")
+        ) == [{}]
         assert sees_all() == [False] * 4
-        assert json_lines(remote(node, world.auditor, *explain_command, "lent"))[0]["decision"] == "explicit_deny"
-        assert awaited(node, "UnsetClusterAccount")[0]["userIdentity"]["type"] == "Operator"
+        assert (
+            json_lines(run_remote(node, deployment.auditor, *explain_command, "lent"))[0]["decision"] == "explicit_deny"
+        )
+        assert wait_for_records(node, "UnsetClusterAccount")[0]["userIdentity"]["type"] == "Operator"
     finally:
-        assert ACCOUNT in local(node, "cluster", "account", "set", ACCOUNT).stdout
+        assert ACCOUNT in run_local(node, "cluster", "account", "set", ACCOUNT).stdout
 
 
-def test_a_finding_about_a_secret_needs_the_right_to_describe_it(world):
-    node = world.node
-    arn = world.other.sm.create_secret(
+def test_a_finding_about_a_secret_needs_the_right_to_describe_it(deployment):
+    node = deployment.node
+    arn = deployment.other.sm.create_secret(
         Name="dated", SecretString="x", Tags=[{"Key": "conclave:expires", "Value": "not a date"}]
     )["ARN"]
 
     def subjects(who: Identity) -> list[str]:
         return [
             finding["subject"]
-            for finding in json.loads(remote(node, who, "status", "--format", "json").stdout)["findings"]
+            for finding in json.loads(run_remote(node, who, "status", "--format", "json").stdout)["findings"]
         ]
 
     try:
-        wait_for(lambda: subjects(world.tenant) == [arn], 30, "the finding")
-        assert arn in subjects(world.auditor) and subjects(user(node, "conclave:GetStatus", of=world.other)) == []
+        wait_for(lambda: subjects(deployment.tenant) == [arn], 30, "the finding")
+        assert (
+            arn in subjects(deployment.auditor)
+            and subjects(user(node, "conclave:GetStatus", of=deployment.other)) == []
+        )
     finally:
-        world.other.sm.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
+        deployment.other.sm.delete_secret(SecretId=arn, ForceDeleteWithoutRecovery=True)
 
 
-def test_denials_can_be_explained_over_the_api(world):
-    unauthorized = user(world.node)
+def test_denials_can_be_explained_over_the_api(deployment):
+    unauthorized = user(deployment.node)
     with pytest.raises(Exception, match="AccessDenied"):
         unauthorized.sm.describe_secret(SecretId="prod/web")
     command = ("access", "explain", "--last-denied", "--principal", unauthorized.arn)
-    done = remote(world.node, world.auditor, *command)
-    assert "REFUSED" in done.stdout and done.stdout == local(world.node, *command).stdout
+    done = run_remote(deployment.node, deployment.auditor, *command)
+    assert "REFUSED" in done.stdout and done.stdout == run_local(deployment.node, *command).stdout
 
 
-def test_expensive_queries_of_one_caller_are_queued_not_rejected(world):
-    node = world.node
-    greedy = user(world.node, "conclave:*")
+def test_expensive_queries_of_one_caller_are_queued_not_rejected(deployment):
+    node = deployment.node
+    greedy = user(deployment.node, "conclave:*")
     with ThreadPoolExecutor(11) as pool:
         calls = [pool.submit(call, node, greedy, "SearchAuditRecords", {"limit": 2_000}) for _ in range(11)]
-        assert call(node, world.tenant, "GetAuditCost", {}).status == 200
+        assert call(node, deployment.tenant, "GetAuditCost", {}).status == 200
         assert [each.result().status for each in calls] == [200] * 11
 
 
-def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_path):
-    node = world.node
+def test_flags_override_variables_and_data_dir_overrides_endpoint(deployment, tmp_path):
+    node = deployment.node
     command = ("region", "list")
     unauthorized = {**remote_environment(node, user(node)), "CONCLAVE_DATA_DIR": str(node.data)}
     assert conclave(*command, **unauthorized).returncode == 0
@@ -489,7 +509,7 @@ def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_pat
     assert "only one of them" in refusal(conclave(*command, "--endpoint-url", node.endpoint, "--data-dir", node.data))
     assert "--endpoint-url" in refusal(conclave(*command))
     file = tmp_path / "credentials"
-    key = world.auditor.credentials
+    key = deployment.auditor.credentials
     file.write_text(
         f"[audit]\naws_access_key_id = {key['AccessKeyId']}\naws_secret_access_key = {key['SecretAccessKey']}\n"
     )
@@ -513,17 +533,17 @@ def test_flags_override_variables_and_data_dir_overrides_endpoint(world, tmp_pat
         "account create",
     ],
 )
-def test_local_only_commands_reject_an_endpoint(world, command):
+def test_local_only_commands_reject_an_endpoint(deployment, command):
     for done in (
-        conclave(*command.split(), "--endpoint-url", world.node.endpoint),
-        remote(world.node, world.auditor, *command.split()),
+        conclave(*command.split(), "--endpoint-url", deployment.node.endpoint),
+        run_remote(deployment.node, deployment.auditor, *command.split()),
     ):
         assert done.returncode != 0 and "does not work over the API" in done.stderr, done.stderr
 
 
 @LONG
 def test_search_patterns_work_against_an_older_node(make_node):
-    node = make_node(binary=previous("--0.8"))
+    node = make_node(binary=previous_executable("--0.8"))
     node.start(options=["--audit", "true"])
     for name in ("prod/a", "dev/a"):
         node.client().create_secret(Name=name, SecretString=new_value())
@@ -533,18 +553,19 @@ def test_search_patterns_work_against_an_older_node(make_node):
 
 
 @LONG
-def test_status_works_without_a_quorum(world):
+def test_status_works_without_a_quorum(deployment):
     """Must be the last test in this file, because it leaves the shared cluster without a quorum."""
-    node, *others = world.cluster.nodes
+    node, *others = deployment.cluster.nodes
     for other in others:
         other.kill()
     with ThreadPoolExecutor() as pool:
         status, cluster = pool.map(
-            lambda command: remote(node, world.auditor, *command, "--format", "json"),
+            lambda command: run_remote(node, deployment.auditor, *command, "--format", "json"),
             [("status",), ("cluster", "status")],
         )
     assert status.returncode == 1 and json.loads(status.stdout)["findings"][0]["severity"] == "critical", status.stderr
     assert cluster.returncode == 2 and json.loads(cluster.stdout)["health"] == "no quorum", cluster.stderr
     assert [
-        remote(others[0], world.auditor, *command).returncode for command in (("status",), ("cluster", "status"))
+        run_remote(others[0], deployment.auditor, *command).returncode
+        for command in (("status",), ("cluster", "status"))
     ] == [3, 3]

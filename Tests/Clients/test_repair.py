@@ -13,14 +13,14 @@ from harness.program import read_status
 from harness.state_file import PAGE_BYTES, StateFile
 from support import audit, findings
 from support.cluster import Cluster
-from support.damage import VALUE, fill, hide_resource_policy, verdict, wait_until_repaired
+from support.damage import VALUE, create_access_fixture, damage_report, hide_resource_policy, wait_until_repaired
 from support.findings import WATCHED, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, executable, new_name
 from support.operator import conclave, refusal
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 from test_ops import is_healthy
 
@@ -36,7 +36,7 @@ def destroy_initial_keys(node):
 def shared_cluster(tmp_path_factory):
     made = Cluster(tmp_path_factory.mktemp("repair"), options=WATCHED)
     try:
-        guarded = fill(made.start().nodes[0])
+        guarded = create_access_fixture(made.start().nodes[0])
         destroy_initial_keys(made.nodes[0])
         yield made, guarded
     finally:
@@ -96,10 +96,13 @@ def test_bit_flip_does_not_lift_a_deny_and_is_repaired_at_startup(healthy_cluste
     node.start(same_port=True)
     guarded.check(node)
     assert guarded.answer(node, guarded.root, name) == "meanwhile"
-    assert '"policies"' in verdict(node)["cause"] and (node.data / "state.damaged" / "data.mdb").read_bytes() == damaged
+    assert (
+        '"policies"' in damage_report(node)["cause"]
+        and (node.data / "state.damaged" / "data.mdb").read_bytes() == damaged
+    )
     finding = wait_for_finding(leader, "state-repaired", f"node {number}", seen_by=[node])
     assert finding["severity"] == "warning" and f"rm -r '{node.data}/state.damaged'" in finding["advice"]
-    assert audit.awaited(node, "StateRepaired")
+    assert audit.wait_for_records(node, "StateRepaired")
     shutil.rmtree(node.data / "state.damaged")
     wait_for_no_finding(leader, "state-repaired", seen_by=[node])
     assert verify(node).returncode == 0
@@ -149,7 +152,7 @@ def test_each_kind_of_damage_is_repaired_before_the_node_serves(healthy_cluster,
     assert node.stop() == 0
     DAMAGE_CASES[case](StateFile(node.data))
     node.start(same_port=True)
-    assert "repair" in verdict(node)
+    assert "repair" in damage_report(node)
     guarded.check(node)
     assert (
         node.client(service="ssm").get_parameter(Name="/app/setting", WithDecryption=True)["Parameter"]["Value"]
@@ -228,7 +231,7 @@ def test_two_damaged_nodes_repair_from_the_intact_one_without_a_quorum(healthy_c
     for node in others:
         hide_resource_policy(node)
         node.start(same_port=True, wait=False)
-    wait_for(lambda: all(map(verdict, others)), START_SECONDS, "the verdicts")
+    wait_for(lambda: all(map(damage_report, others)), START_SECONDS, "the verdicts")
     if IS_LONG:
         wait_for(lambda: (others[0].data / "ops-address").exists(), START_SECONDS, "the health endpoint")
         wait_for(
@@ -238,7 +241,7 @@ def test_two_damaged_nodes_repair_from_the_intact_one_without_a_quorum(healthy_c
             every=0.3,
         )
         wait_for(
-            lambda: "is damaged too" in findings.shown(others[0], "state-damaged")[0]["text"],
+            lambda: "is damaged too" in findings.findings_with_code(others[0], "state-damaged")[0]["text"],
             START_SECONDS,
             "the obstacle",
             every=0.5,
@@ -261,7 +264,10 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
         hide_resource_policy(node)
         node.start(same_port=True, wait=waits)
     wait_for(
-        lambda: "second time" in str(findings.shown(leader, "state-damaged")), START_SECONDS, "the finding", every=0.5
+        lambda: "second time" in str(findings.findings_with_code(leader, "state-damaged")),
+        START_SECONDS,
+        "the finding",
+        every=0.5,
     )
     assert wait_for_finding(leader, "state-damaged", f"node {number}")["severity"] == "critical"
     assert read_status(leader.data)["tolerated_losses"] == 0
@@ -271,7 +277,9 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
     node.start(same_port=True, wait=False)
     wait_for(lambda: verify_results(leader)[number][0] == "damaged", START_SECONDS, "the node to answer", every=0.5)
     assert "is damaged itself" in refusal(verify(leader, "--repair-from", number))
-    assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in verdict(node)
+    assert "Nothing was changed" in verify(leader, "--repair-from", source).stdout and "repair" not in damage_report(
+        node
+    )
     assert verify(leader, "--repair-from", source, "--accept-data-loss").returncode == 0
     wait_until_repaired(node)
     guarded.check(node)
@@ -280,7 +288,7 @@ def test_recurring_damage_keeps_the_node_out_until_the_operator_picks_a_source(h
 @LONG
 def test_single_node_recovers_from_its_log_or_once_the_file_is_intact_again(make_node):
     node = make_node(options=WATCHED).start()
-    guarded = fill(node)
+    guarded = create_access_fixture(node)
     assert node.stop() == 0
     hide_resource_policy(node)
     node.start(wait=False)
@@ -305,20 +313,20 @@ def test_single_node_recovers_from_its_log_or_once_the_file_is_intact_again(make
 @LONG
 def test_state_file_deleted_at_run_time_can_be_rewritten(make_node):
     node = make_node(options=WATCHED).start()
-    guarded = fill(node)
+    guarded = create_access_fixture(node)
     destroy_initial_keys(node)
     shutil.rmtree(node.data / "state")
     assert "was deleted" in verify(node).stdout
-    findings.follow(wait_for_finding(node, "state-deleted"), node)
+    findings.run_advice(wait_for_finding(node, "state-deleted"), node)
     assert verify(node).returncode == 0
     node.kill()
     guarded.check(node.start())
-    assert not verdict(node)
+    assert not damage_report(node)
 
 
 def test_single_node_detects_damage_in_the_background_and_advises_salvage(make_node):
     node = make_node(options=[*WATCHED, *SHORT]).start()
-    guarded = fill(node)
+    guarded = create_access_fixture(node)
     destroy_initial_keys(node)
     assert verify(node).stdout == "Node 1: verified, and not compared with another node.\n"
     node.client().list_secrets()
@@ -349,10 +357,10 @@ def hide_the_policy(node):
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("damage", [pytest.param(hide_resource_policy, marks=LONG), hide_the_policy])
 def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(tmp_path, damage):
-    cluster = Cluster(tmp_path, binary=previous("--last"), options=WATCHED)
+    cluster = Cluster(tmp_path, binary=previous_executable("--last"), options=WATCHED)
     try:
         good, *bad = cluster.start().nodes
-        guarded = fill(good)
+        guarded = create_access_fixture(good)
         number = cluster.number(good)
         for node in cluster.nodes:
             guarded.check(node)
@@ -365,7 +373,7 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(t
             node.start(same_port=True, wait=False)
         if damage is hide_the_policy:
             assert "The minority answers no clients" in wait_for_finding(bad[0], "state-differs")["text"]
-            assert guarded.answer(good, guarded.root) == "503" and not any(map(verdict, cluster.nodes))
+            assert guarded.answer(good, guarded.root) == "503" and not any(map(damage_report, cluster.nodes))
             assert verify_results(good)[number] == ("passed", "differs")
             assert good.stop() == 0
             good.start(same_port=True, wait=False)
@@ -385,6 +393,6 @@ def test_damaged_majority_does_not_overwrite_the_intact_node_during_an_upgrade(t
         cluster.wait_until_healthy()
         for node in cluster.nodes:
             guarded.check(node)
-        assert not verdict(good) and verify(good).returncode == 0
+        assert not damage_report(good) and verify(good).returncode == 0
     finally:
         cluster.end()

@@ -14,13 +14,13 @@ import pytest
 
 from support import audit
 from support.functions import policy
-from support.identities import as_somebody
-from support.keys import Identity, let, make_key, outcome, user
+from support.identities import client_with_credentials
+from support.keys import Identity, allow_statement, make_key, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("replicas")
@@ -50,8 +50,8 @@ def paired_regions(directory: Path, **options: Any) -> Iterator[Regions]:
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
     """Two paired regions that share their accounts."""
     with paired_regions(tmp_path_factory.mktemp("guards")) as made:
-        made.operate(made.away, "accounts", "follow", HOME)
-        made.operate(made.home, "accounts", "share", AWAY)
+        made.region_command(made.away, "accounts", "follow", HOME)
+        made.region_command(made.home, "accounts", "share", AWAY)
         yield made
 
 
@@ -65,7 +65,7 @@ def separate_regions(tmp_path: Path) -> Iterator[Regions]:
 @pytest.fixture
 def mixed_releases(tmp_path: Path) -> Iterator[Regions]:
     """Two paired regions, of which the second runs release 0.8."""
-    last = previous("--0.8")
+    last = previous_executable("--0.8")
     with paired_regions(tmp_path, away_binary=last) as made:
         yield made
 
@@ -130,7 +130,7 @@ def test_forced_replica_needs_permission_to_overwrite_the_existing_secret(region
     away.create_secret(Name=name, SecretString="theirs", Tags=[{"Key": "tier", "Value": "gold"}])
     if theirs:
         wait_for(
-            lambda: outcome(as_somebody(regions.away, caller.credentials).list_secrets) == "ok",
+            lambda: outcome(client_with_credentials(regions.away, caller.credentials).list_secrets) == "ok",
             ARRIVES_SECONDS,
             "the user to arrive",
         )
@@ -157,25 +157,25 @@ def test_forced_replica_honors_the_session_policy_of_its_caller(regions, name):
     trust = policy({"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "sts:AssumeRole"})
     arn = iam.create_role(RoleName=role, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     iam.put_role_policy(RoleName=role, PolicyName="own", PolicyDocument=policy(ALLOW_ALL))
-    sts = as_somebody(regions.home, user(regions.home, "sts:AssumeRole").credentials, "sts")
+    sts = client_with_credentials(regions.home, user(regions.home, "sts:AssumeRole").credentials, "sts")
     regions.away.client().create_secret(Name=name, SecretString="theirs")
     regions.home.client().create_secret(Name=name, SecretString="mine")
     for limit, expected in ((ALLOW_HOME_REGION, ("Failed", "theirs")), (ALLOW_ALL, ("InSync", "mine"))):
         session = sts.assume_role(RoleArn=arn, RoleSessionName="job", Policy=policy(limit))["Credentials"]
-        as_somebody(regions.home, session).replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
+        client_with_credentials(regions.home, session).replicate_secret_to_regions(SecretId=name, **FORCED_REPLICA)
         assert (settled_status(regions.home, name)["Status"], read(regions.away, name)) == expected
 
 
 def test_pending_forced_replica_fails_once_the_callers_key_is_deactivated(regions, name):
     caller = user_with_policy(regions.home, ALLOW_ALL)
     regions.away.client().create_secret(Name=name, SecretString="theirs")
-    regions.operate(regions.home, "pause", AWAY)
+    regions.region_command(regions.home, "pause", AWAY)
     try:
         caller.sm.create_secret(Name=name, SecretString="mine", **FORCED_REPLICA)
         key = {member: caller.credentials[member] for member in ("UserName", "AccessKeyId")}
         regions.home.client(service="iam").update_access_key(Status="Inactive", **key)
     finally:
-        regions.operate(regions.home, "resume", AWAY)
+        regions.region_command(regions.home, "resume", AWAY)
     assert (settled_status(regions.home, name)["Status"], read(regions.away, name)) == ("Failed", "theirs")
     # The refusal is final: reactivating the key does not revive the overwrite.
     regions.home.client(service="iam").update_access_key(Status="Active", **key)
@@ -191,7 +191,9 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
     first = away.create_secret(Name=name, SecretString="0", Description="theirs", Tags=[{"Key": "a", "Value": "b"}])
     for number in range(1, 4):
         away.put_secret_value(SecretId=name, SecretString=str(number))
-    away.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(ACCOUNT, "secretsmanager:GetSecretValue")))
+    away.put_resource_policy(
+        SecretId=name, ResourcePolicy=policy(allow_statement(ACCOUNT, "secretsmanager:GetSecretValue"))
+    )
 
     def secret_state() -> tuple:
         described = away.describe_secret(SecretId=name)
@@ -211,7 +213,7 @@ def test_overwritten_secret_is_restorable_after_replica_removal_and_key_rotation
     ) == ("InSync", "mine", None)
     assert [
         (row["arn"], row["replaced_by"])
-        for row in separate_regions.ask(separate_regions.away, "replaced", "list")["secrets"]
+        for row in separate_regions.region_json(separate_regions.away, "replaced", "list")["secrets"]
     ] == [(first["ARN"], HOME)]
     restore = ("region", "replaced", "restore", first["ARN"], "--data-dir", separate_regions.away.data)
     assert "another secret has the name" in refusal(conclave(*restore))
@@ -246,7 +248,7 @@ def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_
     new = mixed_releases.home.client()
     old = mixed_releases.away.client()
     statements = {
-        "open": let(ACCOUNT, "secretsmanager:GetSecretValue"),
+        "open": allow_statement(ACCOUNT, "secretsmanager:GetSecretValue"),
         "guarded": deny("secretsmanager:DeleteSecret", Principal="*"),
     }
     for name, statement in statements.items():
@@ -257,7 +259,7 @@ def test_region_on_an_older_release_cannot_overwrite_a_secret_with_a_deny(mixed_
         )
         settled_status(mixed_releases.away, name)
     assert (read(mixed_releases.home, "open"), read(mixed_releases.home, "guarded")) == ("forced", "ours")
-    assert len(mixed_releases.ask(mixed_releases.home, "replaced", "list")["secrets"]) == 1
+    assert len(mixed_releases.region_json(mixed_releases.home, "replaced", "list")["secrets"]) == 1
 
 
 @LONG
@@ -275,7 +277,7 @@ def test_callers_own_policies_decide_an_overwrite_while_an_upgrade_is_held(mixed
         )
         settled_status(held, name)
         assert read(mixed_releases.home, name) == expected
-    assert not mixed_releases.ask(held, "rejoin", HOME)["keeps_history"]
+    assert not mixed_releases.region_json(held, "rejoin", HOME)["keeps_history"]
 
 
 @LONG
@@ -295,11 +297,13 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
         **({"KmsKeyId": key} if side == "home" else {}),
         AddReplicaRegions=[{"Region": AWAY, **({"KmsKeyId": key} if side == "away" else {})}],
     )
-    home.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(reader.arn, "secretsmanager:DescribeSecret")))
-    describe = as_somebody(regions.away, reader.credentials).describe_secret
+    home.put_resource_policy(
+        SecretId=name, ResourcePolicy=policy(allow_statement(reader.arn, "secretsmanager:DescribeSecret"))
+    )
+    describe = client_with_credentials(regions.away, reader.credentials).describe_secret
     wait_for(lambda: outcome(describe, SecretId=name) == "ok", ARRIVES_SECONDS, "the right to arrive")
 
-    regions.operate(regions.home, "pause", AWAY)
+    regions.region_command(regions.home, "pause", AWAY)
     try:
         for number in range(5):
             home.put_secret_value(SecretId=name, SecretString=str(number) * size, VersionStages=[f"L{number}"])
@@ -307,7 +311,7 @@ def test_a_revocation_reaches_a_replica_whose_value_is_stuck(regions, name, side
         home.delete_resource_policy(SecretId=name)
         home.untag_resource(SecretId=name, TagKeys=["team"])
     finally:
-        regions.operate(regions.home, "resume", AWAY)
+        regions.region_command(regions.home, "resume", AWAY)
     try:
         assert settled_status(regions.home, name)["Status"] == "Failed"
         assert (outcome(describe, SecretId=name), away.describe_secret(SecretId=name)["Tags"]) == (
@@ -327,40 +331,40 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         home.kill()
         home.options += ["--ops-listen", "127.0.0.1:0"]
         regions.start(home)
-        regions.operate(regions.away, "accounts", "follow", HOME)
-        regions.operate(home, "accounts", "share", AWAY)
+        regions.region_command(regions.away, "accounts", "follow", HOME)
+        regions.region_command(home, "accounts", "share", AWAY)
         somebody = user(home, "secretsmanager:ListSecrets")
-        list_in_away_region = as_somebody(regions.away, somebody.credentials).list_secrets
+        list_in_away_region = client_with_credentials(regions.away, somebody.credentials).list_secrets
         wait_for(lambda: outcome(list_in_away_region) == "ok", ARRIVES_SECONDS, "the key to arrive")
         regions.wait_until_delivered(home)
 
-        regions.operate(home, "pause", AWAY)
+        regions.region_command(home, "pause", AWAY)
         # KMS keys are local to a region, so creating one adds no pending change.
         make_key(home)
-        assert regions.ask(home, "list")["regions"][0]["pending_changes"] == 0
+        assert regions.region_json(home, "list")["regions"][0]["pending_changes"] == 0
         home.client(service="iam").delete_access_key(
             UserName=somebody.credentials["UserName"], AccessKeyId=somebody.credentials["AccessKeyId"]
         )
-        row = regions.ask(home, "list")["regions"][0]
+        row = regions.region_json(home, "list")["regions"][0]
         assert row["pending_changes"] == 1 and row["pending_accounts"] == 1 and row["lag_seconds"] > 0
-        assert f"Changes of accounts wait for {AWAY}" in regions.operate(home, "list")
+        assert f"Changes of accounts wait for {AWAY}" in regions.region_command(home, "list")
         samples = audit.metrics(home)
         assert (
             samples[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1
             and samples[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0
         )
 
-        regions.operate(home, "resume", AWAY)
+        regions.region_command(home, "resume", AWAY)
         regions.wait_until_delivered(home)
         assert outcome(list_in_away_region) == "UnrecognizedClientException"
-        regions.operate(home, "pause", AWAY)
+        regions.region_command(home, "pause", AWAY)
         user(home)
-        assert "that it will never get: 1" in regions.operate(home, "remove", AWAY)
+        assert "that it will never get: 1" in regions.region_command(home, "remove", AWAY)
 
 
 def create_with_history(regions: Regions, name: str) -> dict[str, str]:
     """Creates a replicated secret with six versions, and returns their values by version ID."""
-    values = {regions.replicated(name, "0")["VersionId"]: "0"}
+    values = {regions.create_replicated(name, "0")["VersionId"]: "0"}
     for number in range(1, 6):
         values[regions.home.client().put_secret_value(SecretId=name, SecretString=str(number))["VersionId"]] = str(
             number
@@ -370,7 +374,7 @@ def create_with_history(regions: Regions, name: str) -> dict[str, str]:
 
 
 def promote_away_region(regions: Regions) -> None:
-    regions.operate(regions.away, "promote", "--from", HOME, "--accept-data-loss")
+    regions.region_command(regions.away, "promote", "--from", HOME, "--accept-data-loss")
     regions.wait_until_delivered(regions.away)
 
 
@@ -378,8 +382,8 @@ def promote_away_region(regions: Regions) -> None:
 def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, name):
     values = create_with_history(separate_regions, name)
     promote_away_region(separate_regions)
-    plan = separate_regions.ask(separate_regions.home, "rejoin", AWAY)
-    separate_regions.operate(separate_regions.home, "rejoin", AWAY, "--accept-data-loss")
+    plan = separate_regions.region_json(separate_regions.home, "rejoin", AWAY)
+    separate_regions.region_command(separate_regions.home, "rejoin", AWAY, "--accept-data-loss")
     for value in ("6", "7", "8"):
         separate_regions.away.client().put_secret_value(SecretId=name, SecretString=value)
         wait_for(
@@ -394,19 +398,19 @@ def test_a_former_primary_keeps_its_history_when_it_rejoins(separate_regions, na
     # The history exists only in this region, so removing the replica leaves a recovery window.
     separate_regions.away.client().remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[HOME])
     wait_for(lambda: read(separate_regions.home, name) is None, ARRIVES_SECONDS, "the replica to go")
-    separate_regions.operate(
+    separate_regions.region_command(
         separate_regions.home,
         "replaced",
         "restore",
-        separate_regions.ask(separate_regions.home, "replaced", "list")["secrets"][0]["arn"],
+        separate_regions.region_json(separate_regions.home, "replaced", "list")["secrets"][0]["arn"],
     )
     assert version_ids(separate_regions.home, name) >= set(values)
 
 
 def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     values = create_with_history(separate_regions, name)
-    promotion = separate_regions.ask(separate_regions.away, "promote", "--from", HOME)["plan"]
-    separate_regions.replicated("second", "x")
+    promotion = separate_regions.region_json(separate_regions.away, "promote", "--from", HOME)["plan"]
+    separate_regions.create_replicated("second", "x")
     stale = conclave(
         "region",
         "promote",
@@ -422,20 +426,20 @@ def test_rejoin_does_exactly_what_its_plan_listed(separate_regions, name):
     promote_away_region(separate_regions)
 
     rejoin = ("rejoin", AWAY, "--discard-history")
-    earlier = separate_regions.ask(separate_regions.home, *rejoin)["plan"]
-    separate_regions.replicated("third", "x")
+    earlier = separate_regions.region_json(separate_regions.home, *rejoin)["plan"]
+    separate_regions.create_replicated("third", "x")
     promote_away_region(separate_regions)
     stale = conclave(
         "region", *rejoin, "--accept-data-loss", "--plan", earlier, "--data-dir", separate_regions.home.data
     )
     assert "not the one that you agreed to" in refusal(stale)
 
-    plan = separate_regions.ask(separate_regions.home, *rejoin)
-    text = separate_regions.operate(separate_regions.home, *rejoin)
+    plan = separate_regions.region_json(separate_regions.home, *rejoin)
+    text = separate_regions.region_command(separate_regions.home, *rejoin)
     assert [row["removed_versions"] for row in plan["secrets"] if row["name"] == name] == [list(values)]
     assert all(version in text for version in values) and plan["plan"] in text
     assert json.loads(
-        separate_regions.operate(
+        separate_regions.region_command(
             separate_regions.home, *rejoin, "--accept-data-loss", "--plan", plan["plan"], "--format", "json"
         )
     )["is_done"]

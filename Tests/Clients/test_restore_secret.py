@@ -40,7 +40,7 @@ def snapshot(own_node: Node, tmp_path: Path) -> Path:
     return file
 
 
-def restore(node: Node, name: str, file: Path, *options: str) -> Any:
+def restore_secret(node: Node, name: str, file: Path, *options: str) -> Any:
     return conclave("operator", "snapshot", "restore-secret", name, "--from", file, "--data-dir", node.data, *options)
 
 
@@ -65,7 +65,7 @@ def test_deleted_secret_is_restored_completely(own_node: Node, snapshot: Path) -
     arn = client.describe_secret(SecretId="db")["ARN"]
     client.delete_secret(SecretId="db", ForceDeleteWithoutRecovery=True)
 
-    done = restore(own_node, "db", snapshot, "--format", "json")
+    done = restore_secret(own_node, "db", snapshot, "--format", "json")
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout) == {"arn": arn, "versions": 5} and MARKER not in done.stdout
     assert visible_state(client, "db") == before and client.describe_secret(SecretId=arn)["Name"] == "db"
@@ -76,26 +76,26 @@ def test_existing_secret_can_be_restored_only_under_another_name(own_node: Node,
     client = own_node.client()
     before = visible_state(client, "db")
     client.put_secret_value(SecretId="db", SecretString="newer")
-    error = refusal(restore(own_node, "db", snapshot))
+    error = refusal(restore_secret(own_node, "db", snapshot))
     assert "'db' exists" in error and "--as" in error
-    assert restore(own_node, "db", snapshot, "--as", "old/db").returncode == 0
+    assert restore_secret(own_node, "db", snapshot, "--as", "old/db").returncode == 0
     assert (
         visible_state(client, "old/db") == before and client.get_secret_value(SecretId="db")["SecretString"] == "newer"
     )
-    assert restore(own_node, "empty", snapshot, "--as", "none").returncode == 0
+    assert restore_secret(own_node, "empty", snapshot, "--as", "none").returncode == 0
     assert "VersionIdsToStages" not in client.describe_secret(SecretId="none")
 
 
 def test_failed_restore_names_the_cause(own_node: Node, snapshot: Path, make_node: Any, tmp_path: Path) -> None:
     client = own_node.client()
     client.delete_secret(SecretId="db", RecoveryWindowInDays=7)
-    assert "scheduled for deletion" in refusal(restore(own_node, "db", snapshot))
-    assert "no secret 'nothing'" in refusal(restore(own_node, "nothing", snapshot))
-    assert "cannot be the name" in refusal(restore(own_node, "db", snapshot, "--as", "a b"))
-    assert "cannot open" in refusal(restore(own_node, "db", tmp_path / "missing"))
+    assert "scheduled for deletion" in refusal(restore_secret(own_node, "db", snapshot))
+    assert "no secret 'nothing'" in refusal(restore_secret(own_node, "nothing", snapshot))
+    assert "cannot be the name" in refusal(restore_secret(own_node, "db", snapshot, "--as", "a b"))
+    assert "cannot open" in refusal(restore_secret(own_node, "db", tmp_path / "missing"))
     intact = snapshot.read_bytes()
     snapshot.write_bytes(intact[:-1])
-    assert "is incomplete" in refusal(restore(own_node, "db", snapshot))
+    assert "is incomplete" in refusal(restore_secret(own_node, "db", snapshot))
     snapshot.write_bytes(intact)
     other = make_node().start()
-    assert "is of cluster" in refusal(restore(other, "db", snapshot))
+    assert "is of cluster" in refusal(restore_secret(other, "db", snapshot))

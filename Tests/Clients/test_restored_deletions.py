@@ -13,15 +13,15 @@ from pathlib import Path
 import pytest
 
 from harness.clock import LIBRARY
-from support.copies import OldSnapshot, operate
-from support.findings import SECONDS, shown
+from support.copies import OldSnapshot, command_output
+from support.findings import SECONDS, findings_with_code
 from support.marks import LONG, long_cases
 from support.node import Node, executable, new_token, new_value, with_options
 from support.parameters import arn, get, parameter_policy, put
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 from support.wire import Answer
-from test_wrong_clock import jump, launch
+from test_wrong_clock import jump_clock, start_with_fake_clock
 
 pytestmark = pytest.mark.about("backups", "parameterstore", "kms", "secrets")
 
@@ -47,7 +47,7 @@ def expiration(date: datetime) -> str:
 
 
 def resume(node: Node) -> dict:
-    return json.loads(operate(node, "rotation", "resume", "--format", "json"))
+    return json.loads(command_output(node, "rotation", "resume", "--format", "json"))
 
 
 def send(node: Node, service: str, operation: str, **members: object) -> Answer:
@@ -90,14 +90,14 @@ def existing_kinds(node: Node, arns: dict[str, str]) -> set[str]:
 
 @pytest.mark.parametrize("release", ["this release", *long_cases("last release")])
 def test_an_expired_parameter_can_be_read_from_a_restored_cluster(make_node, restore, release):
-    original = make_node(binary=executable() if release == "this release" else previous("--last")).start()
+    original = make_node(binary=executable() if release == "this release" else previous_executable("--last")).start()
     due = datetime.now(UTC) + timedelta(seconds=3)
     value = put(original.client(service="ssm"), "/expired", Tier="Advanced", Policies=expiration(due))
     copy = restore(original)
     wait_for(lambda: datetime.now(UTC) > due, SECONDS, "the expiration")
     # A new leader enforces parameter policies immediately, so an unpaused expiration would delete the parameter now.
     ssm = copy.start().client(service="ssm")
-    operate(copy, "cluster", "upgrade", "--activate")
+    command_output(copy, "cluster", "upgrade", "--activate")
     assert get(ssm, "/expired")["Value"] == value
 
     resumed = resume(copy)
@@ -120,10 +120,10 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     copy = restore(own_node)
     all_kinds = set(overdue)
     own_node.stop()
-    launch(copy)
+    start_with_fake_clock(copy)
 
     def advance_to(day: int) -> None:
-        jump(copy, day)
+        jump_clock(copy, day)
         copy.skew = timedelta(days=day)
 
     advance_to(91)
@@ -136,7 +136,9 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     assert existing_kinds(copy, overdue) == existing_kinds(copy, rescued) == all_kinds
     assert (
         "no scheduled deletion"
-        in wait_for(lambda: shown(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0]["text"]
+        in wait_for(lambda: findings_with_code(copy, "rotation-paused"), SECONDS, "the pause's finding", every=0.5)[0][
+            "text"
+        ]
     )
     due_on_day_98 = schedule_deletions(copy, "later")
 
@@ -148,7 +150,7 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     assert datetime.fromisoformat(resumed["deleted_at"]).timestamp() == pytest.approx(
         time.time() + 100 * 86_400, abs=60
     )
-    [finding] = wait_for(lambda: shown(copy, "deletions-overdue"), SECONDS, "the finding", every=0.5)
+    [finding] = wait_for(lambda: findings_with_code(copy, "deletions-overdue"), SECONDS, "the finding", every=0.5)
     assert (
         finding["severity"] == "warning"
         and resumed["deleted_at"] in finding["text"]
@@ -167,7 +169,7 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     call(copy, "kms", "CancelKeyDeletion", KeyId=rescued["key"])
     call(copy, "ssm", "PutParameter", Name="rescued", Value=new_value(), Overwrite=True, Policies="[{}]")
     # A second resume lists the remaining deletions, and does not extend the deadline.
-    text = operate(copy, "rotation", "resume")
+    text = command_output(copy, "rotation", "resume")
     assert (
         resumed["deleted_at"] in text
         and all(one in text for one in overdue.values())
@@ -177,4 +179,4 @@ def test_overdue_deletions_wait_for_the_resume_and_seven_more_days(own_node, res
     advance_to(101)
     wait_for(lambda: not existing_kinds(copy, overdue), SECONDS, "the overdue deletions", every=0.5)
     assert existing_kinds(copy, rescued) == all_kinds
-    wait_for(lambda: not shown(copy, "deletions-overdue"), SECONDS, "the finding to end", every=0.5)
+    wait_for(lambda: not findings_with_code(copy, "deletions-overdue"), SECONDS, "the finding to end", every=0.5)

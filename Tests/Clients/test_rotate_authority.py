@@ -23,12 +23,12 @@ from support import audit
 from support.admin import admin_output, cluster_status
 from support.cluster import Cluster
 from support.copies import OldSnapshot, is_accepted, replace_seal
-from support.keyring import Keys, peek
+from support.keyring import Keys, decrypt_prefix
 from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
-from support.release import FIXTURES, has_one_state, previous, unpack
+from support.release import FIXTURES, previous_executable, state_hashes_match, unpack
 from support.waiting import wait_for
 from support.wire import tls_context
 
@@ -111,7 +111,7 @@ def export_peer_credential(node: Node) -> Path:
     term = int.from_bytes(sealed[1:5], "big")
     path = node.directory / "credential.pem"
     path.touch(0o600)
-    path.write_bytes(certificate + peek(sealed[13:-16], Keys(node.data).held[f"domain/{term}"], "record"))
+    path.write_bytes(certificate + decrypt_prefix(sealed[13:-16], Keys(node.data).held[f"domain/{term}"], "record"))
     return path
 
 
@@ -242,13 +242,13 @@ def test_ca_rotation_fails_no_request_and_locks_out_a_restored_copy(cluster, tmp
         "NewAuthorityInUse",
         "OldAuthorityDropped",
     ):
-        assert audit.awaited(first, action)
+        assert audit.wait_for_records(first, action)
 
     # A node that joins now replays the whole rotation from the log.
     late = cluster.join()
     assert authorities(late) == both[1:]
     cluster.wait_until_healthy()
-    wait_for(lambda: has_one_state(cluster_status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
+    wait_for(lambda: state_hashes_match(cluster_status(first)), START_SECONDS, "all nodes to have one state", every=0.2)
 
 
 @LONG
@@ -289,17 +289,17 @@ def test_ca_rotation_waits_for_a_stopped_node_and_survives_a_leader_crash(cluste
 def test_paired_region_trusts_the_new_ca_and_rejects_a_restored_copy(regions, tmp_path, value):
     home = regions.home
     away = regions.away
-    regions.replicated("before", value)
+    regions.create_replicated("before", value)
     copy = restore_copy(home, tmp_path / "copy")
     copy_credential = export_peer_credential(copy)
     assert accepts_certificate(away, copy_credential, REGION_ALPN)
 
-    regions.operate(home, "pause", AWAY)
+    regions.region_command(home, "pause", AWAY)
     rotate(home, "--no-wait")
     wait_for_rotation_status(home, waiting_for_nodes=[], waiting_for_regions=[AWAY])
     assert f"lock out region {AWAY} (it is paused" in rotate_error(home, "--finish")
     regions.cut()
-    regions.operate(home, "resume", AWAY)
+    regions.region_command(home, "resume", AWAY)
     assert f"lock out region {AWAY} (it has not confirmed" in rotate_error(home, "--finish")
     regions.heal()
     # Both regions rotate at the same time, and can be paired again during the rotation.
@@ -361,11 +361,11 @@ def test_ca_rotation_works_with_an_outbound_only_region(tmp_path, make_node):
 
 @LONG
 def test_old_ca_stays_while_a_region_runs_an_older_release(tmp_path, value):
-    regions = Regions(tmp_path, away_binary=previous("--0.8"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
     try:
         rotate(regions.home, "--no-wait")
         wait_for_rotation_status(regions.home, waiting_for_nodes=[])
-        regions.replicated("meanwhile", value)
+        regions.create_replicated("meanwhile", value)
         assert f"lock out region {AWAY}" in rotate_error(regions.home, "--finish")
         regions.away.stop()
         regions.away.binary = regions.home.binary

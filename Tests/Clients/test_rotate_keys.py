@@ -20,7 +20,7 @@ from support.marks import LONG
 from support.node import START_SECONDS, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
-from support.release import FIXTURES, has_one_state, unpack
+from support.release import FIXTURES, state_hashes_match, unpack
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("kernel"), pytest.mark.timeout(400)]
@@ -68,8 +68,8 @@ def count_values(node: Node, prefix: str) -> int:
 def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path):
     node = make_node(options=["--audit", "true"]).start()
     client = node.client()
-    user = identities.fill(node, tmp_path)
-    session = identities.as_somebody(node, user, "sts").get_session_token()["Credentials"]
+    user = identities.create_identities(node, tmp_path)
+    session = identities.client_with_credentials(node, user, "sts").get_session_token()["Credentials"]
     client.create_secret(Name="versions", SecretBinary=b"\0" * 60_000)
     puts = [{"SecretId": "versions", "SecretString": new_value(), "ClientRequestToken": new_token()} for _ in range(4)]
     for put in puts:
@@ -90,9 +90,9 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
     # UpdateUser rewrites the user's access keys from the node's in-memory copy.
     node.client(service="iam").update_user(UserName="ann", NewPath="/moved/")
     for credentials in (user, session):
-        identities.as_somebody(node, credentials).put_secret_value(SecretId="shared", SecretString="b")
+        identities.client_with_credentials(node, credentials).put_secret_value(SecretId="shared", SecretString="b")
     with pytest.raises(client.exceptions.ClientError, match="UnrecognizedClient"):
-        read(identities.as_somebody(node, {**user, "AccessKeyId": "AKIA" + "A" * 16}), "shared")
+        read(identities.client_with_credentials(node, {**user, "AccessKeyId": "AKIA" + "A" * 16}), "shared")
     node.process.send_signal(signal.SIGHUP)
     wait_for(
         lambda: "get the new certificate" in node.log_tail(50),
@@ -104,10 +104,10 @@ def test_data_and_credentials_still_work_after_key_rotation(make_node, tmp_path)
     )
     assert "error" not in {json.loads(line)["level"] for line in node.log.read_text().splitlines()}
     for action in ("RotateClusterKeys", "NewKeysInUse", "OldKeysDestroyed"):
-        assert len(audit.awaited(node, action)) == 1
+        assert len(audit.wait_for_records(node, action)) == 1
 
     node.kill()
-    assert read(identities.as_somebody(node.start(), user), "back") == puts[-1]["SecretString"]
+    assert read(identities.client_with_credentials(node.start(), user), "back") == puts[-1]["SecretString"]
     admin_output(node, "audit", "verify")
 
     # With a wrong seal key, saving is refused, since the snapshot could never be opened.
@@ -177,7 +177,7 @@ def test_key_rotation_survives_a_leader_crash_and_joins_during_the_rewrap(cluste
             late.call("TagResource", {"SecretId": "many/0/0", "Tags": [{"Key": "k", "Value": new_token()}]}).status
             == 200
         )
-    wait_for(lambda: has_one_state(cluster_status(late)), START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: state_hashes_match(cluster_status(late)), START_SECONDS, "one state", every=0.2)
     assert count_values(late, "many/") == 2_000
 
     # The snapshot taken during the rotation has both sets of keys, and the rotation resumes after a restore.
@@ -222,12 +222,12 @@ def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_pa
 def test_replication_continues_through_key_rotation(tmp_path):
     regions = Regions(tmp_path)
     try:
-        regions.operate(regions.away, "accounts", "follow", HOME)
-        regions.operate(regions.home, "accounts", "share", AWAY)
+        regions.region_command(regions.away, "accounts", "follow", HOME)
+        regions.region_command(regions.home, "accounts", "share", AWAY)
         iam = regions.home.client(service="iam")
         iam.create_user(UserName="ann")
         user = iam.create_access_key(UserName="ann")["AccessKey"]
-        regions.replicated("before", "a")
+        regions.create_replicated("before", "a")
         # The second version of this secret stays undelivered during both key rotations, because the replica's KMS key
         # is disabled.
         home = regions.home.client()
@@ -241,7 +241,7 @@ def test_replication_continues_through_key_rotation(tmp_path):
             rotate(node, "--no-wait")
         for node in regions.nodes:
             wait_until_rotated(node, 2)
-        regions.replicated("after", "b")
+        regions.create_replicated("after", "b")
         kms.enable_key(KeyId=key)
         home.put_secret_value(SecretId="own", SecretString="c")
         regions.wait_for_status("own", "InSync")
@@ -253,7 +253,10 @@ def test_replication_continues_through_key_rotation(tmp_path):
         wait_for(
             lambda: away_iam.list_user_policies(UserName="ann")["PolicyNames"], START_SECONDS, "the policy to arrive"
         )
-        assert [read(identities.as_somebody(regions.away, user), name) for name in ("before", "after")] == ["a", "b"]
+        assert [read(identities.client_with_credentials(regions.away, user), name) for name in ("before", "after")] == [
+            "a",
+            "b",
+        ]
     finally:
         regions.end()
 

@@ -10,7 +10,7 @@ import pytest
 
 from support.functions import (
     STEPS,
-    Turn,
+    Invocation,
     command,
     make_role,
     policy,
@@ -48,9 +48,9 @@ def token(sm, secret, name, function):
 
 def run_steps(node, function, value, steps=STEPS):
     for step in steps:
-        turn = Turn(node, function)
+        turn = Invocation(node, function)
         assert turn.event["Step"] == step
-        turn.work(value).end()
+        turn.perform_step(value).end()
 
 
 def test_rotation_runs_four_steps_and_moves_the_labels(node, sm, secret, name, function, token):
@@ -85,7 +85,7 @@ def test_rotation_runs_four_steps_and_moves_the_labels(node, sm, secret, name, f
 def test_failed_step_keeps_the_current_value_and_is_retried(node, sm, secret, name, function, token):
     new = new_value()
     run_steps(node, function, new, STEPS[:1])
-    Turn(node, function).end(error=f"cannot set '{new}'\x1b[2J")
+    Invocation(node, function).end(error=f"cannot set '{new}'\x1b[2J")
     assert labels(sm, name) == {secret["VersionId"]: {"AWSCURRENT"}, token: {"AWSPENDING"}}
     assert "setSecret failed: Error: cannot set '***' [2J" in command(node, "rotation", "show", name).stdout
     with refusal("InvalidRequestException", UNFINISHED):
@@ -152,7 +152,7 @@ def test_rotation_is_abandoned_by_label_removal_new_value_or_command(node, sm, n
 
 
 def test_deleting_a_secret_disables_rotation(node, sm, name, function, token):
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     sm.delete_secret(SecretId=name)
     turn.end()
     sm.restore_secret(SecretId=name)
@@ -166,7 +166,7 @@ def test_deleting_a_secret_disables_rotation(node, sm, name, function, token):
 def test_deferred_rotation_runs_the_test_step_on_a_copy(node, sm, secret, name, value, function):
     rules = {"ScheduleExpression": "cron(0 16 ? * SAT *)", "Duration": "3h"}
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False)
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     copy = sm.get_secret_value(SecretId=name, VersionId=turn.event["ClientRequestToken"], VersionStage="AWSPENDING")
     assert (turn.event["Step"], turn.invocation["IsTest"], copy["SecretString"]) == ("testSecret", True, value)
     turn.end()
@@ -220,7 +220,7 @@ def test_step_can_write_only_the_secret_that_it_rotates(node, sm, secret, name):
     function = register(node, Role=make_role(node, "*"))
     other = sm.create_secret(Name=new_name(), SecretString="other")["ARN"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     assert turn.client().get_secret_value(SecretId=other)["SecretString"] == "other"
     with refusal("AccessDeniedException"):
         turn.client().put_secret_value(SecretId=other, SecretString="x")
@@ -229,7 +229,7 @@ def test_step_can_write_only_the_secret_that_it_rotates(node, sm, secret, name):
 
 
 def test_rotation_token_is_valid_for_one_version_during_its_step(node, sm, name, function, token):
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     put = {"SecretId": name, "ClientRequestToken": token, "SecretString": "x", "VersionStages": ["AWSPENDING"]}
     put["RotationToken"] = turn.event["RotationToken"]
     for wrong in (
@@ -274,17 +274,17 @@ def test_function_policy_is_checked_at_each_step(node, sm, name, function, token
 def test_function_without_read_permission_cannot_probe_the_value_through_errors(node, sm, secret, name, value):
     function = register(node, Role=make_role(node, "secretsmanager:DescribeSecret"))
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
-    Turn(node, function).end(error=f"guess {value}")
+    Invocation(node, function).end(error=f"guess {value}")
     detail = wait_for_event(node, name, token, "stepFailed")["Detail"]
     assert "secretsmanager:GetSecretValue" in detail and "guess" not in detail
 
 
 def test_policy_change_applies_to_a_running_step(node, sm, name, function, token):
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:PutSecretValue", "Resource": "*"}
     sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(denial))
     with refusal("AccessDeniedException"):
-        turn.work(new_value())
+        turn.perform_step(new_value())
 
 
 def test_role_can_be_limited_to_the_secrets_that_its_function_rotates(node, sm, secret, name):
@@ -294,7 +294,7 @@ def test_role_can_be_limited_to_the_secrets_that_its_function_rotates(node, sm, 
     document = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*", "Condition": condition})
     node.client(service="iam").put_role_policy(RoleName=role.split("/")[-1], PolicyName="work", PolicyDocument=document)
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    turn = Turn(node, function).work(new_value())
+    turn = Invocation(node, function).perform_step(new_value())
     with refusal("AccessDeniedException"):
         turn.client().describe_secret(SecretId=sm.create_secret(Name=new_name())["ARN"])
 
@@ -305,7 +305,7 @@ def test_check_reports_missing_permissions_and_changes_nothing(node, sm, secret,
     for error, outcome in (("no route", (1, "test failed: Error: no route\n")), (None, (0, "test succeeded\n"))):
         with ThreadPoolExecutor(1) as pool:
             check = pool.submit(command, node, "rotation", "check", name, "--function", function.split(":")[-1])
-            Turn(node, function).end(error)
+            Invocation(node, function).end(error)
         assert (check.result().returncode, check.result().stdout) == outcome
     assert "RotationEnabled" not in sm.describe_secret(SecretId=name) and labels(sm, name) == {
         secret["VersionId"]: {"AWSCURRENT"}

@@ -12,24 +12,24 @@ from typing import Any
 
 import pytest
 
-from support.databases import Login, PostgreSQL, serving
+from support.databases import Login, PostgreSQL, running_database
 from support.functions import (
     STEPS,
-    Turn,
-    ask,
+    Invocation,
     call,
     command,
     make_role,
+    raw_call,
     receive,
     register,
     rotation,
     wait_for_event,
-    zipped,
+    zip_archive,
 )
 from support.marks import LONG
 from support.node import Node, new_name, new_value
 from support.refusals import refusal
-from support.runner import running
+from support.runner import running_runner
 from support.stages import labels
 
 pytestmark = pytest.mark.about("rotation")
@@ -48,8 +48,8 @@ class StalledRotation:
         self.current = self.client.create_secret(Name=self.name, SecretString=first)["VersionId"]
         self.token = self.client.rotate_secret(SecretId=self.name, RotationLambdaARN=function)["VersionId"]
         for _ in STEPS[: STEPS.index(at)]:
-            Turn(node, function).work(new).end()
-        Turn(node, function).end(error="the cause")
+            Invocation(node, function).perform_step(new).end()
+        Invocation(node, function).end(error="the cause")
         self.client.cancel_rotate_secret(SecretId=self.name)
 
     def state(self) -> tuple:
@@ -77,7 +77,7 @@ def test_check_tests_the_version_that_should_be_valid_and_changes_nothing(
     before = stalled.state()
     for error in ("no route", None):
         checking = pool.submit(command, node, "rotation", "check", stalled.name)
-        turn = Turn(node, stalled.function)
+        turn = Invocation(node, stalled.function)
         version = stalled.current if at in STEPS[:2] else stalled.token
         assert (turn.event["Step"], turn.invocation["IsTest"], turn.event["ClientRequestToken"]) == (
             "testSecret",
@@ -98,7 +98,7 @@ def test_many_checks_do_not_evict_the_rotation_history(node: Any) -> None:
     stalled = StalledRotation(node, register(node), "testSecret")
     for _ in range(18):
         stalled.request_check()
-        turn = Turn(node, stalled.function)
+        turn = Invocation(node, stalled.function)
         assert turn.event["ClientRequestToken"] == stalled.token
         turn.end()
     shown = json.loads(command(node, "rotation", "show", stalled.name, "--format", "json").stdout)
@@ -110,18 +110,18 @@ def test_check_and_retry_never_run_concurrently(node: Any) -> None:
     stalled.resume_rotation()
     stalled.request_check()
     for step in STEPS[:2]:
-        turn = Turn(node, stalled.function)
+        turn = Invocation(node, stalled.function)
         assert (turn.event["Step"], turn.invocation["IsTest"]) == (step, False) and not receive(node, stalled.function)
         turn.end(error="again" if step == "setSecret" else None)
-    check = Turn(node, stalled.function)
+    check = Invocation(node, stalled.function)
     call(node, "RetryRotation", SecretId=stalled.name)
     stalled.request_check()
     assert check.invocation["IsTest"] and not receive(node, stalled.function)
     check.end()
     for step in STEPS:
-        turn = Turn(node, stalled.function)
+        turn = Invocation(node, stalled.function)
         assert turn.event["Step"] == step
-        turn.work("new").end()
+        turn.perform_step("new").end()
     assert stalled.client.get_secret_value(SecretId=stalled.name)["VersionId"] == stalled.token
 
 
@@ -142,14 +142,14 @@ def test_check_survives_a_restart_and_ends_with_its_rotation(own_node: Node) -> 
 
 
 def test_custom_function_is_checked_only_after_set_secret_succeeded(node: Any) -> None:
-    program = register(node, "any", code=zipped({"bootstrap": "#!/bin/sh"}))
+    program = register(node, "any", code=zip_archive({"bootstrap": "#!/bin/sh"}))
     done = command(node, "rotation", "check", StalledRotation(node, program, "setSecret").name)
     assert (
         done.returncode != 0 and "setSecret has not succeeded for it yet" in done.stderr and not receive(node, program)
     )
     stalled = StalledRotation(node, program, "testSecret")
     stalled.request_check()
-    turn = Turn(node, program)
+    turn = Invocation(node, program)
     assert turn.event["ClientRequestToken"] == stalled.token
     turn.end()
 
@@ -157,21 +157,21 @@ def test_custom_function_is_checked_only_after_set_secret_succeeded(node: Any) -
 def test_check_during_a_failing_rotation_is_refused_without_while_failing(node: Any) -> None:
     assert (
         "A previous rotation isn't complete"
-        in ask(node, "TestRotation", SecretId=StalledRotation(node, register(node), "setSecret").name).message
+        in raw_call(node, "TestRotation", SecretId=StalledRotation(node, register(node), "setSecret").name).message
     )
 
 
 @LONG
 def test_single_user_check_uses_the_password_that_the_database_has(own_node: Node, tmp_path: Path) -> None:
-    with serving(PostgreSQL) as database:
+    with running_database(PostgreSQL) as database:
         login = database.new_user()
-        new = Login(login.but(password=new_value()))
+        new = Login(login.with_changes(password=new_value()))
         function = register(own_node, "conclave.postgresql-single-user")
         early, late = (
             StalledRotation(own_node, function, at, first=json.dumps(login), new=json.dumps(new))
             for at in ("setSecret", "finishSecret")
         )
-        with running(own_node, tmp_path, "--trust-file", database.authority.file):
+        with running_runner(own_node, tmp_path, "--trust-file", database.authority.file):
             assert "AWSCURRENT works" in command(own_node, "rotation", "check", early.name).stdout
             database.set_password(new)
             assert "AWSPENDING works" in command(own_node, "rotation", "check", late.name).stdout
@@ -182,7 +182,7 @@ def test_denial_explains_the_restrictions_on_rotation_functions(node: Any, sm: A
     function = register(node, Role=make_role(node, "*"))
     key = node.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    turn = Turn(node, function)
+    turn = Invocation(node, function)
     with refusal(
         "AccessDeniedException",
         containing=["because a rotation function may read secrets, and change only the one that it rotates"],
@@ -218,6 +218,6 @@ def test_errors_mask_secret_values_and_keep_other_words(node: Any, sm: Any) -> N
     for value, error, _ in MASKING_CASES:
         name = sm.create_secret(Name=new_name(), SecretString=value)["Name"]
         version = call(node, "TestRotation", SecretId=name, FunctionName=function)["VersionId"]
-        Turn(node, function).end(error=error)
+        Invocation(node, function).end(error=error)
         shown.append(wait_for_event(node, name, version, "testFailed")["Detail"].removeprefix("Error: "))
     assert shown == [row[2] for row in MASKING_CASES]

@@ -9,10 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support.cluster import Cluster
-from support.functions import STEPS, Turn, call, receive, register, rotation
+from support.functions import STEPS, Invocation, call, receive, register, rotation
 from support.marks import LONG, sample
 from support.node import new_token
-from support.runner import running
+from support.runner import running_runner
 from support.stages import labels
 from support.waiting import wait_for
 
@@ -54,13 +54,13 @@ def test_each_step_runs_once_when_the_leader_is_killed(
     for step in STEPS:
         if (step, when) == (fatal, "before"):
             kill_leader(cluster)
-        turn = Turn(cluster, function)
+        turn = Invocation(cluster, function)
         assert (
             turn.event["Step"],
             turn.event["ClientRequestToken"],
             sm.get_secret_value(SecretId=name)["VersionId"],
         ) == (step, token, old)
-        turn.work(value)
+        turn.perform_step(value)
         if (step, when) == (fatal, "after"):
             kill_leader(cluster)
         assert not receive(cluster, function)
@@ -109,7 +109,7 @@ def test_each_secret_rotates_once_per_period_across_three_leader_changes(cluster
             ]
         return found
 
-    with running(cluster, tmp_path), ThreadPoolExecutor(4) as pool:
+    with running_runner(cluster, tmp_path), ThreadPoolExecutor(4) as pool:
         list(pool.map(prepare, names))
         wait_for(lambda: min(last_periods()), 300, "the first rotations", every=0.5)
         first = int(time.time() // period) + 1

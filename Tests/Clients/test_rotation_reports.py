@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 import pytest
 
 from support.cluster import Cluster
-from support.functions import Turn, ask, call, receive, register, rotation
+from support.functions import Invocation, call, raw_call, receive, register, rotation
 from support.marks import LONG
 from support.node import new_name, new_token, new_value
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.about("rotation")
 
 
 @pytest.fixture(scope="module")
-def three(tmp_path_factory):
+def three_nodes(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("three"))
     try:
         cluster.start()
@@ -49,7 +49,7 @@ def test_first_previewed_date_matches_the_scheduled_rotation(node, rules):
     node.client().rotate_secret(
         SecretId=secret, RotationLambdaARN=function, RotationRules=rules, RotateImmediately=False
     )
-    Turn(node, function).end()
+    Invocation(node, function).end()
     found = rotation(node, secret)
     # The hour may have changed between the calls, so accept the preview from before or after.
     firsts = [before[0], planned_rotations(node, secret, RotationRules=rules)[0]]
@@ -72,7 +72,7 @@ def test_schedule_preview_lists_consecutive_windows(node):
         for each in dates
     )
     assert planned_rotations(node, secret) == []
-    refused = ask(
+    refused = raw_call(
         node, "DescribeRotationSchedule", SecretId=secret, RotationRules={"ScheduleExpression": "cron(0 0 30 FEB ? *)"}
     )
     assert refused.message == "Invalid rotation schedule. No year has such a day."
@@ -86,25 +86,25 @@ def test_troubled_filter_lists_only_failing_rotations(node):
     node.client().rotate_secret(
         SecretId=healthy, RotationLambdaARN=working, RotationRules={"AutomaticallyAfterDays": 30}
     )
-    Turn(node, broken).end("refused")
+    Invocation(node, broken).end("refused")
     found = {each["Name"]: each for each in call(node, "ListRotations", Troubled=True)["Rotations"]}
     assert (
         healthy not in found and found[failing]["FailingSince"] <= time.time() + 60 and "Events" not in found[failing]
     )
     assert "FailingSince" not in rotation(node, healthy)
-    assert b"InvalidNextToken" in ask(node, "ListRotations", Troubled=True, NextToken="a").body
+    assert b"InvalidNextToken" in raw_call(node, "ListRotations", Troubled=True, NextToken="a").body
     for secret in (failing, healthy):
         node.client().cancel_rotate_secret(SecretId=secret)
     assert failing not in [each["Name"] for each in call(node, "ListRotations", Troubled=True)["Rotations"]]
 
 
 @LONG
-def test_every_node_lists_the_runners_of_all_nodes(three):
-    first, second, third = three.nodes
+def test_every_node_lists_the_runners_of_all_nodes(three_nodes):
+    first, second, third = three_nodes.nodes
     assert call(third, "ListRunners") == {"Runners": [], "Complete": True}
     function = register(first)
     first.client().rotate_secret(SecretId=new_secret(first), RotationLambdaARN=function)
-    turn = Turn(first, function)
+    turn = Invocation(first, function)
     receive(second, function)
     (runner,) = call(third, "ListRunners")["Runners"]
     assert runner.pop("SecondsSinceSeen") < 30 and runner.pop("Caller").endswith(":root")
@@ -126,6 +126,6 @@ def test_every_node_lists_the_runners_of_all_nodes(three):
         each["MoreFunctions"] and len(each["Functions"]) == 30 for each in found["Runners"] if each["Name"] != "by-hand"
     )
 
-    follower = next(node for node in (first, second) if node is not three.leader())
+    follower = next(node for node in (first, second) if node is not three_nodes.leader())
     follower.kill()
     assert not call(third, "ListRunners")["Complete"]

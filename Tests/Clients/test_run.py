@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from support.identities import document
-from support.launched import IDLE, children, launched, state
+from support.launched import IDLE, children, run_script, state
 from support.node import MARKER, REPOSITORY, START_SECONDS, STOP_SECONDS, Node, executable, new_name, new_value
 from support.waiting import wait_for
 
@@ -68,7 +68,7 @@ def store(sm: Any, value: Any, name: str = "") -> str:
 
 
 @pytest.fixture(scope="module")
-def one(node: Node) -> list[str]:
+def env_option(node: Node) -> list[str]:
     """The option `--env ONE=...` with a valid secret, for tests in which the secret does not matter."""
     return ["--env", f"ONE={store(node.client(), 'one')}"]
 
@@ -153,8 +153,10 @@ def test_bulk_options_skip_existing_and_protected_variables(node: Node, sm: Any,
 
 
 @BOTH_MODES
-def test_program_inherits_credentials_only_with_keep_credentials(node: Node, sm: Any, one: list, mode: list) -> None:
-    got, _ = program_variables(node, *one, *mode, AWS_PROFILE="other")
+def test_program_inherits_credentials_only_with_keep_credentials(
+    node: Node, sm: Any, env_option: list, mode: list
+) -> None:
+    got, _ = program_variables(node, *env_option, *mode, AWS_PROFILE="other")
     assert not {"AWS_ACCESS_KEY_ID", "AWS_PROFILE"} & set(got) and node.secret_access_key not in got.values()
     own = ["--secret", store(sm, {"aws_secret_access_key": "for-s3"})]
     assert program_variables(node, *own, *mode)[0]["AWS_SECRET_ACCESS_KEY"] == "for-s3"
@@ -163,7 +165,7 @@ def test_program_inherits_credentials_only_with_keep_credentials(node: Node, sm:
     )
 
 
-def test_credentials_file_path_is_hidden_from_the_program(node: Node, one: list, tmp_path: Path) -> None:
+def test_credentials_file_path_is_hidden_from_the_program(node: Node, env_option: list, tmp_path: Path) -> None:
     file = tmp_path / "keys"
     file.touch(0o600)
     file.write_text(
@@ -171,10 +173,10 @@ def test_credentials_file_path_is_hidden_from_the_program(node: Node, one: list,
     )
     assert (
         "AWS_SHARED_CREDENTIALS_FILE"
-        not in program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
+        not in program_variables(node, *env_option, AWS_SHARED_CREDENTIALS_FILE=str(file), AWS_ACCESS_KEY_ID="")[0]
     )
     assert (
-        program_variables(node, *one, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"]
+        program_variables(node, *env_option, AWS_SHARED_CREDENTIALS_FILE=os.devnull)[0]["AWS_SHARED_CREDENTIALS_FILE"]
         == os.devnull
     )
 
@@ -258,31 +260,33 @@ def test_one_denied_secret_under_a_prefix_prevents_the_start(node: Node, sm: Any
 
 
 @BOTH_MODES
-def test_unreachable_endpoint_fails_unless_another_one_answers(node: Node, one: list, mode: list) -> None:
+def test_unreachable_endpoint_fails_unless_another_one_answers(node: Node, env_option: list, mode: list) -> None:
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         dead = f"https://127.0.0.1:{closed.getsockname()[1]}"
-        assert f"no answer from {dead}" in startup_error(node, *one, *mode, "--endpoint-url", dead)
-        assert program_variables(node, *one, *mode, "--endpoint-url", f"{dead},{node.endpoint}")[0]["ONE"] == "one"
+        assert f"no answer from {dead}" in startup_error(node, *env_option, *mode, "--endpoint-url", dead)
+        assert (
+            program_variables(node, *env_option, *mode, "--endpoint-url", f"{dead},{node.endpoint}")[0]["ONE"] == "one"
+        )
 
 
-def test_usage_errors_exit_with_64(node: Node, one: list) -> None:
+def test_usage_errors_exit_with_64(node: Node, env_option: list) -> None:
     for words in ([], ["--"], ["true"], ["--restart-signal", "HUP", "--", "true"]):
-        assert run(node, *one, *words).returncode == 64, words
+        assert run(node, *env_option, *words).returncode == 64, words
 
 
 # -- what is passed through to the program
 
 
 @BOTH_MODES
-def test_exit_status_follows_shell_conventions(node: Node, one: list, mode: list, tmp_path: Path) -> None:
+def test_exit_status_follows_shell_conventions(node: Node, env_option: list, mode: list, tmp_path: Path) -> None:
     programs = {
         7: ["sh", "-c", "exit 7"],
         -signal.SIGUSR1: ["sh", "-c", "kill -USR1 $$"],
         127: ["no-such-program"],
         126: ["/dev/null"],
     }
-    assert [run(node, *one, *mode, "--", *words).returncode for words in programs.values()] == list(programs)
+    assert [run(node, *env_option, *mode, "--", *words).returncode for words in programs.values()] == list(programs)
     script = tmp_path / "script"
     script.touch(0o700)
     for program, line, cause in (
@@ -290,12 +294,12 @@ def test_exit_status_follows_shell_conventions(node: Node, one: list, mode: list
         (script.name, b"#! /no/sh -e\n", b"interpreter '/no/sh'"),
     ):
         script.write_bytes(line)
-        done = run(node, *one, *mode, "--", program, PATH=str(tmp_path))
+        done = run(node, *env_option, *mode, "--", program, PATH=str(tmp_path))
         assert done.returncode == 127 and cause in done.stderr, done.stderr
 
 
 @BOTH_MODES
-def test_the_program_starts_as_it_would_without_conclave(node: Node, one: list, mode: list) -> None:
+def test_the_program_starts_as_it_would_without_conclave(node: Node, env_option: list, mode: list) -> None:
     def prepare() -> None:
         os.umask(0o027)
         signal.signal(signal.SIGHUP, signal.SIG_IGN)
@@ -307,17 +311,17 @@ def test_the_program_starts_as_it_would_without_conclave(node: Node, one: list, 
         how: dict = {"preexec_fn": prepare, "pass_fds": [extra.fileno()], "input": b"input"}
         for program in (script, ["grep", "-E", "^(Umask|SigIgn|SigBlk)", "/proc/self/status"]):
             assert (
-                run(node, *one, *mode, "--", *program, how=how).stdout
+                run(node, *env_option, *mode, "--", *program, how=how).stdout
                 == subprocess.run(program, capture_output=True, check=True, **how).stdout
             )
 
 
 @BOTH_MODES
-def test_signals_reach_the_program(node: Node, one: list, mode: list, tmp_path: Path) -> None:
+def test_signals_reach_the_program(node: Node, env_option: list, mode: list, tmp_path: Path) -> None:
     names = ["HUP", "INT", "QUIT", "USR1", "WINCH", "ALRM", "RTMIN", "TERM"]
     script = "".join(f"trap 'echo {name}' {name}; " for name in names) + f"echo $$; {IDLE}"
     # A test run in the background inherits some of these signals as ignored, so reset them to their defaults.
-    with launched(node, tmp_path, *one, *mode, script=script, through=["env", "--default-signal"]) as program:
+    with run_script(node, tmp_path, *env_option, *mode, script=script, through=["env", "--default-signal"]) as program:
         pid = int(wait_for(lambda: program.lines, START_SECONDS, "the program to start")[0])
         for name in names:
             program.process.send_signal(signal.Signals[f"SIG{name}"])
@@ -345,10 +349,21 @@ while True:
 
 
 @BOTH_MODES
-def test_program_owns_the_terminal(node: Node, one: list, mode: list) -> None:
+def test_program_owns_the_terminal(node: Node, env_option: list, mode: list) -> None:
     controller, device = os.openpty()
     process = subprocess.Popen(
-        ["env", "--default-signal", executable(), "run", *one, *mode, "--", sys.executable, "-ISc", TERMINAL_SCRIPT],
+        [
+            "env",
+            "--default-signal",
+            executable(),
+            "run",
+            *env_option,
+            *mode,
+            "--",
+            sys.executable,
+            "-ISc",
+            TERMINAL_SCRIPT,
+        ],
         env=node.client_environment(),
         stdin=device,
         stdout=device,
@@ -391,26 +406,26 @@ def container() -> list[str]:
 
 @BOTH_MODES
 def test_as_pid_1_it_reaps_orphans_and_forwards_sigterm(
-    node: Node, one: list, mode: list, container: list, tmp_path: Path
+    node: Node, env_option: list, mode: list, container: list, tmp_path: Path
 ) -> None:
     script = (
         "orphan=$(true & echo $!); while test -e /proc/$orphan; do sleep 0.02; done; echo parent $PPID; exec sleep 1000"
     )
-    with launched(node, tmp_path, *one, *mode, script=script, through=container) as program:
+    with run_script(node, tmp_path, *env_option, *mode, script=script, through=container) as program:
         program.wait_for("parent 1")
         os.kill(children(program.process.pid)[0], signal.SIGTERM)
         assert program.status() == 128 + signal.SIGTERM
 
 
 def test_as_pid_1_it_stops_on_sigterm_while_fetching_secrets(
-    node: Node, one: list, container: list, tmp_path: Path
+    node: Node, env_option: list, container: list, tmp_path: Path
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(START_SECONDS)
         endpoint = f"https://127.0.0.1:{silent.getsockname()[1]}"
         with (
-            launched(
-                node, tmp_path, *one, "--endpoint-url", endpoint, script="echo started", through=container
+            run_script(
+                node, tmp_path, *env_option, "--endpoint-url", endpoint, script="echo started", through=container
             ) as program,
             silent.accept()[0],
         ):

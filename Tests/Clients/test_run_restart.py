@@ -13,13 +13,13 @@ from typing import Any
 import pytest
 
 from support.cluster import Cluster
-from support.databases import Login, PostgreSQL, program, serving
+from support.databases import Login, PostgreSQL, program, running_database
 from support.functions import command, wait_for_event
 from support.identities import document
-from support.launched import IDLE, launched, state
+from support.launched import IDLE, run_script, state
 from support.marks import LONG
 from support.node import START_SECONDS, Node, new_name, new_value
-from support.runner import running
+from support.runner import running_runner
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("launcher")
@@ -35,7 +35,7 @@ def test_restarts_only_when_a_variable_gets_a_new_valid_value(node: Node, sm: An
         sm.put_secret_value(SecretId=name, SecretString=json.dumps(members))
 
     sm.create_secret(Name=name, SecretString='{"a": "1"}')
-    with launched(node, tmp_path, "--env", f"A={name}#a", *PUSH_ONLY, script=GRACEFUL_SCRIPT) as app:
+    with run_script(node, tmp_path, "--env", f"A={name}#a", *PUSH_ONLY, script=GRACEFUL_SCRIPT) as app:
         app.wait_for("start 1")
         put(a="2")
         app.wait_for("start 2")
@@ -58,7 +58,9 @@ def test_restarts_when_a_secret_under_the_prefix_is_added_or_deleted(
 ) -> None:
     sm.create_secret(Name=f"{name}/a", SecretString="1")
     script = f"""trap 'echo usr1; kill $!; exit' USR1; echo "[$A] [$B]"; {IDLE}"""
-    with launched(node, tmp_path, "--prefix", f"{name}/", *PUSH_ONLY, "--restart-signal", "USR1", script=script) as app:
+    with run_script(
+        node, tmp_path, "--prefix", f"{name}/", *PUSH_ONLY, "--restart-signal", "USR1", script=script
+    ) as app:
         app.wait_for("[1] []")
         sm.create_secret(Name=f"{name}/b", SecretString="2")
         app.wait_for("[1] [2]")
@@ -71,7 +73,7 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
     sm.create_secret(Name=name, SecretString="1")
     entry_point = ["sh", "-c", 'sleep 1000 & echo $! > sibling; exec "$@"', "sh"]
     script = """(trap '' TERM; echo "start $A"; exec sleep 1000) & echo $! > server$A; wait"""
-    with launched(
+    with run_script(
         node,
         tmp_path,
         "--env",
@@ -92,7 +94,7 @@ def test_a_restart_ends_the_programs_processes_and_no_others(node: Node, sm: Any
 def test_sigterm_during_a_restart_cancels_the_restart(node: Node, sm: Any, name: str, tmp_path: Path) -> None:
     sm.create_secret(Name=name, SecretString="1")
     script = f"""trap 'trap "exit 9" TERM; echo draining' TERM; echo "start $A"; {IDLE}"""
-    with launched(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=script) as app:
+    with run_script(node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, script=script) as app:
         app.wait_for("start 1")
         sm.put_secret_value(SecretId=name, SecretString="2")
         app.wait_for("draining")
@@ -119,7 +121,7 @@ def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, 
 
     old = new_key()
     sm.create_secret(Name=name, SecretString="1")
-    with launched(
+    with run_script(
         node, tmp_path, "--env", f"A={name}", *PUSH_ONLY, "--shared-credentials-file", file, script=GRACEFUL_SCRIPT
     ) as app:
         app.wait_for("start 1")
@@ -135,7 +137,7 @@ def test_replaced_credentials_file_is_picked_up(node: Node, sm: Any, name: str, 
 
 def test_program_keeps_running_during_a_cluster_outage(own_node: Node, name: str, tmp_path: Path) -> None:
     own_node.client().create_secret(Name=name, SecretString="1")
-    with launched(
+    with run_script(
         own_node, tmp_path, "--env", f"A={name}", "--restart", "--refresh-seconds", 1, script=GRACEFUL_SCRIPT
     ) as app:
         app.wait_for("start 1")
@@ -163,9 +165,12 @@ def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cl
     """
     leader, others = cluster.leader_and_others()
     sm = cluster.client()
-    with serving(PostgreSQL) as database, running([*others, leader], tmp_path, "--trust-file", database.authority.file):
+    with (
+        running_database(PostgreSQL) as database,
+        running_runner([*others, leader], tmp_path, "--trust-file", database.authority.file),
+    ):
         admin_secret = sm.create_secret(Name="keeper", SecretString=json.dumps(database.administrator))
-        logins = [database.new_user().but(masterarn=admin_secret["ARN"])]
+        logins = [database.new_user().with_changes(masterarn=admin_secret["ARN"])]
         sm.create_secret(Name="db", SecretString=json.dumps(logins[0]))
         made = command(
             leader,
@@ -191,7 +196,7 @@ def test_no_login_fails_through_ten_rotations_while_a_node_is_killed(cluster: Cl
         script = f"""trap exit TERM; echo start
             while :; do {program("psql")} -XwAtc 'SELECT session_user, item FROM orders' || echo failed; sleep 0.2; done"""
         endpoints = ",".join(node.endpoint for node in (leader, *others))
-        with launched(
+        with run_script(
             leader, tmp_path, "--env-file", "app.env", "--endpoint-url", endpoints, *PUSH_ONLY, script=script
         ) as app:
 

@@ -23,7 +23,7 @@ from support.certificates import Authority
 from support.functions import wait_for_event
 from support.node import Node, new_name, new_value
 from support.operator import conclave, refusal
-from support.runner import Account, node_with_runner, running
+from support.runner import Account, node_with_runner, running_runner
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("runner")
@@ -288,13 +288,13 @@ def test_runner_respects_its_concurrency_and_drains_before_stopping(
     with endpoint(authority, lambda _: release.wait(60) and (200, "1")) as server, ThreadPoolExecutor(3) as pool:
         function = url_function(account, server.url)
         outcomes = [pool.submit(account.invoke, function) for _ in range(3)]
-        with running(own_node, tmp_path, *options) as runner:
+        with running_runner(own_node, tmp_path, *options) as runner:
             wait_for(lambda: len(server.requests) >= 2, 25, "two invocations")
             runner.process.terminate()
             wait_for(lambda: "stopping" in runner.log, 25, "the stop to begin")
             release.set()
             assert runner.stop() == 0 and len(server.requests) == 2
-        with running(own_node, tmp_path, *options):
+        with running_runner(own_node, tmp_path, *options):
             assert [outcome.result().result for outcome in outcomes] == [1, 1, 1]
 
 
@@ -315,7 +315,9 @@ def test_invocation_claimed_in_a_lost_response_is_delivered_by_the_next_node(
         nodes = ",".join((busy.url, dying.url, own_node.endpoint))
         with ThreadPoolExecutor() as pool:
             outcome = pool.submit(account.invoke, account.function("conclave.generated"))
-            with running(own_node, tmp_path, "--endpoint-url", nodes, "--ca-bundle", tmp_path / "both.pem") as runner:
+            with running_runner(
+                own_node, tmp_path, "--endpoint-url", nodes, "--ca-bundle", tmp_path / "both.pem"
+            ) as runner:
                 assert outcome.result().error == "Function.InvalidEvent" and lost[0] in runner.log
 
 

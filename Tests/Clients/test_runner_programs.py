@@ -23,7 +23,7 @@ from support.functions import rotation, wait_for_event
 from support.hosts import can_change_hosts
 from support.marks import LONG
 from support.node import Node, executable, new_name
-from support.runner import Account, Outcome, node_with_runner, running
+from support.runner import Account, Outcome, node_with_runner, running_runner
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("runner")
@@ -210,7 +210,7 @@ def test_non_root_runner_confines_programs(own_node: Node) -> None:
     account = Account(own_node)
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o755)
-        with running(own_node, Path(directory), "--tmp-mib", 4, user=65534):
+        with running_runner(own_node, Path(directory), "--tmp-mib", 4, user=65534):
             check_confinement(account, Path(directory))
             assert run_shell(account, "dd if=/dev/zero bs=200M | sleep 60").error == "Runtime.OutOfMemory"
 
@@ -321,7 +321,7 @@ def test_the_cache_is_bounded(account: Account) -> None:
 
 def test_stop_kills_and_reports_invocations_after_the_grace_period(own_node: Node, tmp_path: Path) -> None:
     sleep = unique_sleep_command()
-    with ThreadPoolExecutor() as pool, running(own_node, tmp_path, "--shutdown-grace-seconds", 0) as runner:
+    with ThreadPoolExecutor() as pool, running_runner(own_node, tmp_path, "--shutdown-grace-seconds", 0) as runner:
         outcome = pool.submit(run_shell, Account(own_node), sleep)
         wait_for(lambda: is_running(sleep), 25, "the function to run")
         assert runner.stop() == 0 and not is_running(sleep)
@@ -330,7 +330,7 @@ def test_stop_kills_and_reports_invocations_after_the_grace_period(own_node: Nod
 
 def test_killed_runner_leaves_no_processes(own_node: Node, tmp_path: Path) -> None:
     sleep = unique_sleep_command()
-    with ThreadPoolExecutor() as pool, running(own_node, tmp_path) as runner:
+    with ThreadPoolExecutor() as pool, running_runner(own_node, tmp_path) as runner:
         pool.submit(run_shell, Account(own_node), sleep)
         wait_for(lambda: is_running(sleep), 25, "the function to run")
         runner.kill()
@@ -355,7 +355,7 @@ def test_ubuntu_namespace_restriction_is_mentioned_only_if_enabled(
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
     monkeypatch.setattr("support.runner.executable", lambda: str(tmp_path / "conclave"))
-    with running(own_node, tmp_path, PATH=f"{tmp_path}:/usr/bin:/bin") as runner:
+    with running_runner(own_node, tmp_path, PATH=f"{tmp_path}:/usr/bin:/bin") as runner:
         assert "uid map" in runner.log and ("kernel.apparmor_restrict_unprivileged_userns=1" in runner.log) == bool(
             setting
         )
@@ -363,7 +363,7 @@ def test_ubuntu_namespace_restriction_is_mentioned_only_if_enabled(
 
 def test_without_a_sandbox_programs_fail_but_built_in_functions_run(own_node: Node, tmp_path: Path) -> None:
     account = Account(own_node)
-    with running(own_node, tmp_path, PATH=str(tmp_path)) as runner:
+    with running_runner(own_node, tmp_path, PATH=str(tmp_path)) as runner:
         assert (
             "install bubblewrap" in runner.log and "install bubblewrap" in run_shell(account, "").answer["errorMessage"]
         )

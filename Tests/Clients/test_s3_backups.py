@@ -41,7 +41,7 @@ def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture
-def gate(store: Store) -> Iterator[S3Proxy]:
+def proxy(store: Store) -> Iterator[S3Proxy]:
     made = S3Proxy(store)
     yield made
     made.end()
@@ -60,8 +60,8 @@ def call_many(node: Node, operation: str, count: int, members: Callable[[int], d
 
 
 # Applies the fault handler to one S3 operation, and forwards all other requests.
-def only_for(operation: str, weather: Responder) -> Responder:
-    return lambda request: weather(request) if request.operation == operation else request.forward()
+def only_for(operation: str, responder: Responder) -> Responder:
+    return lambda request: responder(request) if request.operation == operation else request.forward()
 
 
 def is_download(request: Request) -> bool:
@@ -77,14 +77,14 @@ def shared_saver(store: Store, tmp_path_factory: pytest.TempPathFactory) -> Iter
         yield made
     finally:
         made.node.end()
-        made.gate.end()
+        made.proxy.end()
     assert store.secret not in made.node.log.read_text()
 
 
 @pytest.fixture
 def saver(shared_saver: Saver) -> Iterator[Saver]:
     yield shared_saver
-    shared_saver.calm()
+    shared_saver.clear_faults()
     assert not list((shared_saver.node.data / "snapshots").iterdir()), (
         "a snapshot on its way was left on the node's disk"
     )
@@ -100,20 +100,20 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
     foreign = [f"{PREFIX}/notes.txt", f"{PREFIX}/{first}.bak", f"{PREFIX}/below/{first}", f"{PREFIX}-other/{first}"]
     for key in foreign:
         store.client.put_object(Bucket=saver.bucket, Key=key, Body=b"somebody else's")
-    saver.gate.seen.clear()
+    saver.proxy.seen.clear()
     new = [saver.save(), saver.save()]
-    assert saver.names() == saver.listed() == new and set(foreign) < set(store.keys(saver.bucket))
+    assert saver.names() == saver.list_with_cli() == new and set(foreign) < set(store.keys(saver.bucket))
 
     content = store.read(saver.bucket, f"{PREFIX}/{new[-1]}")
     assert len(content) > PART_BYTES and MARKER.encode() not in content
-    requests = [request for request in saver.gate.seen if new[-1] in request.target]
+    requests = [request for request in saver.proxy.seen if new[-1] in request.target]
     parts = [request.headers for request in requests if request.operation == "UploadPart"]
     assert [int(part["content-length"]) for part in parts] == [PART_BYTES, len(content) - PART_BYTES]
     assert all("content-md5" in part for part in parts), "a bucket with Object Lock demands it"
     assert len([request for request in requests if is_download(request)]) >= 2
 
     node_listing = snapshot("list", "--data-dir", saver.node.data)
-    assert node_listing == snapshot("list", saver.url, *saver.gate.flags)
+    assert node_listing == snapshot("list", saver.url, *saver.proxy.flags)
     assert (node_listing["directory"], node_listing["snapshots"][0]["bytes"]) == (saver.url, len(content))
     assert json.loads(drill(saver.node).stdout) == {"file": f"{saver.url}/{new[-1]}", "secrets": 131, "values": 131}
 
@@ -121,7 +121,7 @@ def test_snapshots_are_uploaded_in_parts_read_back_drilled_and_pruned(saver: Sav
 def test_a_new_cluster_needs_only_the_store_and_the_seal_key(saver: Saver, tmp_path: Path) -> None:
     seal_key = shutil.copy(saver.node.data / "seal.key", tmp_path)
     variables = {
-        "CONCLAVE_S3_ENDPOINT_URL": saver.gate.url,
+        "CONCLAVE_S3_ENDPOINT_URL": saver.proxy.url,
         "CONCLAVE_S3_CA_FILE": str(saver.store.authority.file),
         "AWS_ACCESS_KEY_ID": KEY_ID,
         "AWS_SECRET_ACCESS_KEY": saver.store.secret,
@@ -150,31 +150,41 @@ def test_one_secret_can_be_restored_from_s3(saver: Saver) -> None:
     client = saver.node.client()
     for address in (f"{saver.url}/{saver.names()[0]}", f"{saver.url}/"):
         client.delete_secret(SecretId="app/db", ForceDeleteWithoutRecovery=True)
-        snapshot("restore-secret", "app/db", "--from", address, "--data-dir", saver.node.data, *saver.gate.flags)
+        snapshot("restore-secret", "app/db", "--from", address, "--data-dir", saver.node.data, *saver.proxy.flags)
         assert client.get_secret_value(SecretId="app/db")["SecretString"] == saver.value
 
 
 def test_web_identity_works_without_an_access_key(
-    make_node: Callable[..., Node], store: Store, gate: S3Proxy, tmp_path: Path
+    make_node: Callable[..., Node], store: Store, proxy: S3Proxy, tmp_path: Path
 ) -> None:
     bucket = store.new_bucket()
     token = tmp_path / "token"
     token.write_text(store.provider.token())
-    node = make_node(options=["--snapshot-url", f"s3://{bucket}", *gate.place])
+    node = make_node(options=["--snapshot-url", f"s3://{bucket}", *proxy.endpoint_flags])
     node.start(environment={"AWS_ROLE_ARN": ROLE, "AWS_WEB_IDENTITY_TOKEN_FILE": str(token)})
     schedule(node, "--every", "1d")
     wait_for(lambda: "proved_at" in schedule(node), 30, "a snapshot and its drill", every=0.2)
     node.stop()
-    calls = [request for request in gate.seen if request.operation != "STS"]
-    assert all(request.headers.get("user-agent") for request in gate.seen), "some firewalls refuse requests without one"
-    assert all("x-amz-security-token" in request.headers for request in calls) and len(gate.seen) - len(
+    calls = [request for request in proxy.seen if request.operation != "STS"]
+    assert all(request.headers.get("user-agent") for request in proxy.seen), (
+        "some firewalls refuse requests without one"
+    )
+    assert all("x-amz-security-token" in request.headers for request in calls) and len(proxy.seen) - len(
         calls
     ) <= 3 < len(calls)
 
-    listing = ["list", f"s3://{bucket}", *gate.place, "--s3-role-arn", ROLE, "--s3-web-identity-token-file", token]
+    listing = [
+        "list",
+        f"s3://{bucket}",
+        *proxy.endpoint_flags,
+        "--s3-role-arn",
+        ROLE,
+        "--s3-web-identity-token-file",
+        token,
+    ]
     assert [entry["file"] for entry in snapshot(*listing)["snapshots"]] == store.keys(bucket)
-    gate.weather = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
-    assert f"STS at {gate.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
+    proxy.responder = only_for("STS", lambda _: error(400, "InvalidIdentityToken"))
+    assert f"STS at {proxy.url} refuses: InvalidIdentityToken" in refusal(conclave("operator", "snapshot", *listing))
 
 
 # ---------------------------------------------------------------- stores with special requirements
@@ -215,11 +225,11 @@ def save_and_archive(node: Node, store: Store, bucket: str, options: list[str], 
     ],
 )
 def test_only_requests_that_create_an_object_ask_for_encryption(
-    make_node: Callable[..., Node], store: Store, gate: S3Proxy, options: list[str], required: dict
+    make_node: Callable[..., Node], store: Store, proxy: S3Proxy, options: list[str], required: dict
 ) -> None:
-    gate.weather = lambda request: request.forward_to(request.target)
-    save_and_archive(make_node(), store, store.new_bucket(), [*gate.flags, *options])
-    for request in gate.seen:
+    proxy.responder = lambda request: request.forward_to(request.target)
+    save_and_archive(make_node(), store, store.new_bucket(), [*proxy.flags, *options])
+    for request in proxy.seen:
         sent = {name: value for name, value in request.headers.items() if name.startswith(ENCRYPTION)}
         assert sent == (required if request.operation in ("CreateMultipartUpload", "PutObject") else {}), (
             request.operation
@@ -228,12 +238,12 @@ def test_only_requests_that_create_an_object_ask_for_encryption(
 
 
 @LONG
-def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Store, gate: S3Proxy) -> None:
+def test_endpoint_url_may_have_a_path(make_node: Callable[..., Node], store: Store, proxy: S3Proxy) -> None:
     bucket = store.new_bucket()
     path = "/storage/v1/s3"
-    gate.weather = lambda request: request.forward_to(request.target.removeprefix(path))
-    save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{gate.url}{path}/", *gate.flags[2:]])
-    assert all(request.target.startswith(f"{path}/{bucket}") for request in gate.seen)
+    proxy.responder = lambda request: request.forward_to(request.target.removeprefix(path))
+    save_and_archive(make_node(), store, bucket, ["--s3-endpoint-url", f"{proxy.url}{path}/", *proxy.flags[2:]])
+    assert all(request.target.startswith(f"{path}/{bucket}") for request in proxy.seen)
 
 
 @LONG
@@ -254,7 +264,7 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     monkeypatch.setattr(store, "certificate", store.authority.issue("virtual", hosts=f"DNS:{bucket}.localhost"))
     gate = S3Proxy(store)
     request.addfinalizer(gate.end)
-    gate.weather = lambda sent: sent.forward_to(f"/{bucket}" + sent.target.removeprefix(path).replace("/?", "?"))
+    gate.responder = lambda sent: sent.forward_to(f"/{bucket}" + sent.target.removeprefix(path).replace("/?", "?"))
     endpoint = f"localhost:{gate.server_address[1]}"
     options = ["--s3-endpoint-url", f"https://{endpoint}{path}", *gate.flags[2:], "--s3-addressing-style", "virtual"]
     save_and_archive(make_node(), store, bucket, options, through=with_hosts(hosts))
@@ -264,7 +274,7 @@ def test_virtual_addressing_names_the_bucket_in_the_host(
     )
 
 
-def test_a_refusal_names_the_setting_that_the_store_requires(gate: S3Proxy) -> None:
+def test_a_refusal_names_the_setting_that_the_store_requires(proxy: S3Proxy) -> None:
     denial = (
         f"User: {ROLE}/{'session' * 9} is not authorized to perform: s3:PutObject on "
         f"resource: arn:aws:s3:::bucket/{'folder/' * 12} "
@@ -284,8 +294,8 @@ def test_a_refusal_names_the_setting_that_the_store_requires(gate: S3Proxy) -> N
         ),
     ]:
         reply = Reply(403, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode())
-        gate.weather = lambda _, reply=reply: reply
-        output = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *gate.flags))
+        proxy.responder = lambda _, reply=reply: reply
+        output = refusal(conclave("operator", "snapshot", "list", "s3://bucket", *proxy.flags))
         assert message in output and advice in output
 
 
@@ -305,7 +315,7 @@ def corrupt_downloads(request: Request) -> Reply:
 
 @LONG
 @pytest.mark.parametrize(
-    "weather, reason",
+    "responder, reason",
     [
         pytest.param(lambda _: None, "no answer from https://", id="away"),
         pytest.param(drop_second_part, "cannot upload 's3://", id="cut"),
@@ -318,12 +328,12 @@ def corrupt_downloads(request: Request) -> Reply:
     ],
 )
 def test_failed_save_keeps_old_snapshots_and_leaves_no_partial_upload(
-    saver: Saver, weather: Responder, reason: str
+    saver: Saver, responder: Responder, reason: str
 ) -> None:
     before = saver.names()
-    assert reason in saver.fail(weather)
-    saver.calm()
-    assert saver.names() == saver.listed() == before and not saver.store.uploads(saver.bucket)
+    assert reason in saver.fail(responder)
+    saver.clear_faults()
+    assert saver.names() == saver.list_with_cli() == before and not saver.store.uploads(saver.bucket)
 
 
 @LONG
@@ -334,7 +344,7 @@ def test_corrupt_object_is_deleted_later_if_the_first_delete_fails(saver: Saver)
             error(403, "AccessDenied") if request.operation == "DeleteObject" else corrupt_downloads(request)
         )
     )
-    saver.calm()
+    saver.clear_faults()
     [corrupt] = set(saver.names()) - set(before)
     assert corrupt in reason and "delete that object" in reason
     new = saver.save()
@@ -366,7 +376,7 @@ def test_transient_failures_are_retried(saver: Saver) -> None:
         request.forward()
         return None
 
-    assert saver.save(fail_once) == saver.listed()[-1] and len(failed_operations) == 2
+    assert saver.save(fail_once) == saver.list_with_cli()[-1] and len(failed_operations) == 2
 
 
 @LONG
@@ -378,7 +388,7 @@ def test_a_completion_that_fails_after_status_200_is_retried(saver: Saver, reply
     new = saver.save(
         only_for("CompleteMultipartUpload", lambda request: replies.pop() if replies else request.forward())
     )
-    assert new == saver.listed()[-1] and not replies
+    assert new == saver.list_with_cli()[-1] and not replies
 
 
 @pytest.mark.parametrize(
@@ -409,10 +419,10 @@ def test_an_unreadable_snapshot_does_not_stop_later_ones(saver: Saver, status: i
 @LONG
 def test_undeletable_snapshot_does_not_block_pruning_of_others(saver: Saver) -> None:
     locked = saver.names()[0]
-    weather = only_for(
+    responder = only_for(
         "DeleteObject", lambda request: error(403, "AccessDenied") if locked in request.target else request.forward()
     )
-    new = [saver.save(weather) for _ in range(KEPT + 1)]
+    new = [saver.save(responder) for _ in range(KEPT + 1)]
     assert saver.names() == [locked, *new[-KEPT:]]
     assert locked in wait_for_finding(saver.node, "backup-not-pruned")["text"]
     saver.save()
@@ -433,17 +443,17 @@ def test_the_upload_of_a_killed_node_is_aborted_by_the_next_save(saver: Saver) -
         is_killed.set()
         return None
 
-    saver.gate.weather = kill
+    saver.proxy.responder = kill
     schedule(saver.node, "--every", "1s")
     assert is_killed.wait(60)
-    assert saver.listed() == before and len(saver.store.uploads(saver.bucket)) == 2
+    assert saver.list_with_cli() == before and len(saver.store.uploads(saver.bucket)) == 2
     # The node starts even without its S3 credentials file.
     saver.store.credentials.unlink()
     saver.node.start()
     assert "No such file" in wait_for(
         lambda: schedule(saver.node).get("save_failure"), 30, "the schedule to rest", every=0.2
     )
-    saver.calm()
+    saver.clear_faults()
     saver.save()
     assert saver.store.uploads(saver.bucket) == [foreign]
     saver.store.client.abort_multipart_upload(Bucket=saver.bucket, Key=foreign, UploadId=upload["UploadId"])
@@ -471,10 +481,10 @@ def test_failed_download_leaves_no_files(saver: Saver, tmp_path: Path) -> None:
         tmp_path / "new",
         "--seal-key-file",
         saver.node.data / "seal.key",
-        *saver.gate.flags,
+        *saver.proxy.flags,
     ]
-    for weather, reason in ((cut, "cannot download 's3://"), (corrupt_downloads, "altered")):
-        saver.gate.weather = weather
+    for responder, reason in ((cut, "cannot download 's3://"), (corrupt_downloads, "altered")):
+        saver.proxy.responder = responder
         assert reason in refusal(conclave("operator", "snapshot", *restore))
         assert not list(tmp_path.iterdir())
     assert f"'{saver.url}/{saver.names()[-1]}' cannot be restored" in refusal(drill(saver.node))
@@ -491,14 +501,14 @@ def test_hanging_store_blocks_neither_clients_nor_shutdown(saver: Saver) -> None
         is_over.wait(120)
 
     try:
-        saver.gate.weather = only_for("UploadPart", hang)
+        saver.proxy.responder = only_for("UploadPart", hang)
         schedule(saver.node, "--every", "1s")
         assert is_hanging.wait(60)
         saver.node.client().put_secret_value(SecretId="large/0", SecretString=new_value())
         wait_for_finding(saver.node, "backup-overdue")
         began = time.monotonic()
         assert saver.node.stop() == 0 and time.monotonic() - began < 10
-        saver.gate.weather = hang
+        saver.proxy.responder = hang
         saver.node.start()
         assert "does not answer in time" in wait_for_finding(saver.node, "backup-failing")["text"]
         wait_for_finding(saver.node, "backup-missing")
@@ -512,7 +522,7 @@ def test_hanging_store_blocks_neither_clients_nor_shutdown(saver: Saver) -> None
 # ---------------------------------------------------------------- bad input
 
 
-def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3Proxy, tmp_path: Path) -> None:
+def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, proxy: S3Proxy, tmp_path: Path) -> None:
     bucket = store.new_bucket()
     key = tmp_path / "seal.key"
     key.write_bytes(os.urandom(32))
@@ -524,14 +534,14 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3P
     # A restored copy began its own schedule on 31 January, while the original cluster kept saving snapshots.
     for name in ("1-20260201T000000Z", "697e0a00-20260202T000000Z"):
         store.client.put_object(Bucket=bucket, Key=f"copied/conclave-aaaaaaaa-{name}.snapshot", Body=b"no snapshot")
-    restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *gate.flags]
+    restore = ["--data-dir", tmp_path / "new", "--seal-key-file", key, *proxy.flags]
     for arguments, reason in [
-        (["list", "/mnt/backups", *gate.flags], "is not an address like s3://"),
-        (["list", f"s3://{bucket}/a/../b", *gate.flags], "'..'"),
-        (["list", "s3://no-such-bucket", *gate.flags], "NoSuchBucket"),
-        (["list", f"s3://{bucket}", *gate.place], "no credentials for S3"),
+        (["list", "/mnt/backups", *proxy.flags], "is not an address like s3://"),
+        (["list", f"s3://{bucket}/a/../b", *proxy.flags], "'..'"),
+        (["list", "s3://no-such-bucket", *proxy.flags], "NoSuchBucket"),
+        (["list", f"s3://{bucket}", *proxy.endpoint_flags], "no credentials for S3"),
         (
-            ["list", f"s3://{bucket}", "--s3-endpoint-url", gate.url, "--s3-credentials-file", store.credentials],
+            ["list", f"s3://{bucket}", "--s3-endpoint-url", proxy.url, "--s3-credentials-file", store.credentials],
             "s3-ca-file",
         ),
         (["restore", f"s3://{bucket}/two", *restore], "end the address with '/'"),
@@ -547,32 +557,38 @@ def test_snapshot_commands_report_the_cause_of_s3_errors(store: Store, gate: S3P
         (Reply(200, {}, b"<html>Sign in</html>"), "does not answer as S3 does"),
         (error(403, "A\x1b[2J\nB"), "refuses: A"),
     ]:
-        gate.weather = lambda _, reply=reply: reply
-        message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *gate.flags))
+        proxy.responder = lambda _, reply=reply: reply
+        message = refusal(conclave("operator", "snapshot", "list", f"s3://{bucket}", *proxy.flags))
         assert reason in message and "\x1b" not in message
 
 
-def test_check_rejects_invalid_s3_settings(gate: S3Proxy, tmp_path: Path) -> None:
+def test_check_rejects_invalid_s3_settings(proxy: S3Proxy, tmp_path: Path) -> None:
     url = ["--snapshot-url", "s3://bucket"]
     for options, reason in [
-        ([*url, "--snapshot-directory", tmp_path, *gate.flags], "exclude each other"),
+        ([*url, "--snapshot-directory", tmp_path, *proxy.flags], "exclude each other"),
         (["--snapshot-directory", "s3://bucket"], "give it as snapshot-url"),
-        ([*url, "--s3-endpoint-url", gate.url.replace("https", "http")], "needs https"),
-        ([*url, *gate.place, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
+        ([*url, "--s3-endpoint-url", proxy.url.replace("https", "http")], "needs https"),
+        ([*url, *proxy.endpoint_flags, "--s3-credentials-file", tmp_path / "missing"], "No such file"),
         (
-            ["--audit-archive-url", "s3://bucket", *gate.place, "--s3-web-identity-token-file", tmp_path / "token"],
+            [
+                "--audit-archive-url",
+                "s3://bucket",
+                *proxy.endpoint_flags,
+                "--s3-web-identity-token-file",
+                tmp_path / "token",
+            ],
             "give s3-role-arn",
         ),
-        ([*url, *gate.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
+        ([*url, *proxy.flags, "--s3-addressing-style", "auto"], "neither path nor virtual"),
         (
-            [*url, "--s3-endpoint-url", "https://127.0.0.1:9", *gate.flags[2:], "--s3-addressing-style", "virtual"],
+            [*url, "--s3-endpoint-url", "https://127.0.0.1:9", *proxy.flags[2:], "--s3-addressing-style", "virtual"],
             "needs a DNS name",
         ),
-        ([*url, *gate.flags, "--s3-server-side-encryption", "aes256"], "not one of AES256, aws:kms and aws:kms:dsse"),
-        ([*url, *gate.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
-        ([*url, *gate.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY], "does not go with"),
+        ([*url, *proxy.flags, "--s3-server-side-encryption", "aes256"], "not one of AES256, aws:kms and aws:kms:dsse"),
+        ([*url, *proxy.flags, "--s3-kms-key-id", "key\rx-other:1"], "not the id or ARN of a key"),
+        ([*url, *proxy.flags, "--s3-server-side-encryption", "AES256", "--s3-kms-key-id", KMS_KEY], "does not go with"),
         *(
-            ([*url, "--s3-endpoint-url", gate.url + path], "is not an address like")
+            ([*url, "--s3-endpoint-url", proxy.url + path], "is not an address like")
             for path in ("/a/../b", "/s3?a=b", "/a b", "/a%2Fb")
         ),
     ]:
@@ -589,14 +605,14 @@ def archived_records(store: Store, bucket: str) -> list[dict]:
 
 
 def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
-    make_node: Callable[..., Node], store: Store, gate: S3Proxy
+    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
 ) -> None:
     bucket = store.new_bucket()
-    gate.weather = lambda _: error(403, "AccessDenied")
-    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}/trail", *gate.flags])
+    proxy.responder = lambda _: error(403, "AccessDenied")
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}/trail", *proxy.flags])
     node.client().create_secret(Name="app/db", SecretString=new_value())
     wait_for(lambda: "cannot be forwarded" in node.log.read_text(), 30, "a failed upload")
-    gate.weather = Request.forward
+    proxy.responder = Request.forward
     wait_for(lambda: "forwarded again" in node.log.read_text(), 60, "the archive")
     count = len(store.keys(bucket))
     for _ in range(20):
@@ -616,7 +632,7 @@ def test_archive_gets_every_record_across_an_outage_and_a_shutdown(
 
 @LONG
 def test_write_once_archive_continues_after_a_lost_response(
-    make_node: Callable[..., Node], store: Store, gate: S3Proxy
+    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
 ) -> None:
     bucket = store.new_bucket()
     stored = set()
@@ -628,8 +644,8 @@ def test_write_once_archive_continues_after_a_lost_response(
         reply = request.forward()
         return reply if len(stored) > 1 else None
 
-    gate.weather = only_for("PutObject", write_once)
-    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *gate.flags])
+    proxy.responder = only_for("PutObject", write_once)
+    node = make_node().start(options=["--audit-archive-url", f"s3://{bucket}", *proxy.flags])
     wait_for(lambda: len(stored) > 1 or "cannot be forwarded" in node.log.read_text(), 30, "the retry")
     assert "cannot be forwarded" not in node.log.read_text()
     node.stop()
@@ -642,19 +658,19 @@ def test_write_once_archive_continues_after_a_lost_response(
 
 @LONG
 def test_failing_archive_raises_a_finding_and_the_backlog_is_sent_in_batches(
-    make_node: Callable[..., Node], store: Store, gate: S3Proxy
+    make_node: Callable[..., Node], store: Store, proxy: S3Proxy
 ) -> None:
     node = make_node(options=WATCHED).start()
     bucket = "created-later"
     call_many(node, "GetRandomPassword", 12_000, lambda _: {})
     node.stop()
-    options = ["--audit-archive-url", f"s3://{bucket}", *gate.flags]
-    gate.weather = lambda _: error(404, "NoSuchBucket")
+    options = ["--audit-archive-url", f"s3://{bucket}", *proxy.flags]
+    proxy.responder = lambda _: error(404, "NoSuchBucket")
     finding = wait_for_finding(node.start(options=options), "audit-not-forwarded", "archive of node 1")
     assert "create the bucket" in finding["text"] and "'audit-archive-url'" in finding["advice"]
     node.stop()
     store.client.create_bucket(Bucket=bucket)
-    gate.weather = Request.forward
+    proxy.responder = Request.forward
     node.start(options=options)
     wait_for(lambda: len(archived_records(store, bucket)) > 12_000, 120, "the backlog", every=1)
     node.stop()

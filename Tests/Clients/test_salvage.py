@@ -14,24 +14,24 @@ import pytest
 from harness.program import Program
 from harness.state_file import PAGE_BYTES, StateFile
 from support.contents import all_secrets
-from support.damage import OTHERS, VALUE, fill, hide_resource_policy
+from support.damage import OTHERS, VALUE, create_access_fixture, hide_resource_policy
 from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
-from support.release import FIXTURES, previous, rotate, unpack
+from support.release import FIXTURES, previous_executable, rotate, unpack
 from test_releases import without_deleted_secrets
 
 pytestmark = pytest.mark.about("backups")
 
 
 @pytest.fixture(scope="module")
-def original(tmp_path_factory):
+def original_node(tmp_path_factory):
     """A stopped node with test data, and a snapshot in its directory."""
     node = Node(tmp_path_factory.mktemp("original"))
     node.init()
     try:
-        guarded = fill(node.start())
+        guarded = create_access_fixture(node.start())
         node.client().create_secret(Name="under-a-key", SecretString="keyed", KmsKeyId=make_key(node))
         rotate(node)
         assert (
@@ -44,10 +44,10 @@ def original(tmp_path_factory):
 
 
 @pytest.fixture
-def copy(original, tmp_path):
+def copy(original_node, tmp_path):
     node = Node(tmp_path / "copy")
-    node.secret_access_key = original[0].secret_access_key
-    shutil.copytree(original[0].data, node.data)
+    node.secret_access_key = original_node[0].secret_access_key
+    shutil.copytree(original_node[0].data, node.data)
     yield node
     node.end()
 
@@ -87,20 +87,20 @@ def losses_about(losses, part):
     return [text for subject, text in losses.items() if part in subject]
 
 
-def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original, copy, salvage):
+def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original_node, copy, salvage):
     copy.start()
     assert "stop it first" in refusal(
         conclave("operator", "snapshot", "restore", "--salvage", copy.data, "--data-dir", copy.directory / "new")
     )
     copy.client().create_secret(Name="latest", SecretString="only in the log")
     copy.kill()
-    shutil.copy(original[0].data / "state" / "data.mdb", copy.data / "state" / "data.mdb")
+    shutil.copy(original_node[0].data / "state" / "data.mdb", copy.data / "state" / "data.mdb")
     hide_resource_policy(copy)
     assert "add --salvage" in refusal(
         conclave("operator", "snapshot", "restore", copy.data, "--data-dir", copy.directory / "new")
     )
     node, losses = salvage(copy.data, copy)
-    guarded = original[1]
+    guarded = original_node[1]
     assert losses == {}
     guarded.check(node.start())
     assert [guarded.answer(node, guarded.root, name) for name in ("latest", "under-a-key", "rotated")] == [
@@ -111,8 +111,8 @@ def test_salvage_corrects_a_flipped_bit_and_replays_the_log(original, copy, salv
     assert conclave("cluster", "verify", "--data-dir", node.data).returncode == 0
 
 
-def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(original, copy, salvage):
-    guarded = original[1]
+def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(original_node, copy, salvage):
+    guarded = original_node[1]
     file = StateFile(copy.data)
     for table, part in [
         ("policies", b""),
@@ -158,8 +158,8 @@ def test_secrets_and_users_that_lost_a_policy_group_or_boundary_are_locked(origi
     assert conclave("operator", "rotate-keys", "--data-dir", node.data).returncode == 0
 
 
-def test_corrupt_snapshot_is_salvaged(original, salvage, tmp_path):
-    node, guarded = original
+def test_corrupt_snapshot_is_salvaged(original_node, salvage, tmp_path):
+    node, guarded = original_node
     content = bytearray((node.directory / "snapshot").read_bytes())
     offset = content.index(b"conclave-snapshot\n") + 3_000
     content[offset : offset + 4] = bytes(byte ^ 0xFF for byte in content[offset : offset + 4])
@@ -185,8 +185,8 @@ def test_corrupt_snapshot_is_salvaged(original, salvage, tmp_path):
 
 @LONG
 def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_node, salvage):
-    old = make_node(binary=previous("--last")).start()
-    guarded = fill(old)
+    old = make_node(binary=previous_executable("--last")).start()
+    guarded = create_access_fixture(old)
     assert old.stop() == 0
     file = StateFile(old.data)
     file.corrupt_value(file.row("policies"))
@@ -215,8 +215,8 @@ def test_damage_in_a_snapshot_of_the_last_release_is_reported_and_salvaged(make_
 
 @LONG
 def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make_node, salvage):
-    old = make_node(binary=previous("--last")).start()
-    guarded = fill(old)
+    old = make_node(binary=previous_executable("--last")).start()
+    guarded = create_access_fixture(old)
     assert old.stop() == 0
     file = StateFile(old.data)
     file.flip(file.content.index(b"policies", file.pages[""][0] * PAGE_BYTES) + 7)
@@ -226,8 +226,8 @@ def test_a_damaged_table_name_in_a_file_without_checksums_locks_the_secrets(make
 
 
 @pytest.mark.timeout(900)
-def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original, copy, salvage):
-    guarded = original[1]
+def test_after_any_zeroed_page_no_denied_caller_gets_the_value(original_node, copy, salvage):
+    guarded = original_node[1]
     file = StateFile(copy.data)
     pages = [(table, page) for table, pages in file.pages.items() for page in pages]
     for table, page in pages if IS_LONG else random.Random(1).sample(pages, 3):

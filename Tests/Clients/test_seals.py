@@ -14,7 +14,7 @@ import termios
 import pytest
 
 from harness.network import free_ports
-from support.audit import awaited, metrics, records
+from support.audit import metrics, records, wait_for_records
 from support.cluster import Cluster
 from support.keyring import Keys, memory
 from support.keys import make_key
@@ -102,7 +102,7 @@ def test_shares_entered_one_at_a_time_open_a_node(single_node, tmp_path):
     )
     assert serves_secret(single_node)
 
-    assert "3 1" in json.dumps(awaited(single_node, "NodeOpened"))
+    assert "3 1" in json.dumps(wait_for_records(single_node, "NodeOpened"))
     trail = records(single_node)
     assert [bool(record.get("errorMessage")) for record in trail if record["eventName"] == "EnterShare"] == [
         False,
@@ -288,7 +288,7 @@ def test_snapshots_open_with_shares_alone(make_node, tmp_path):
     file = tmp_path / "snapshot"
     stdout_of(operator(node, "seal", "remove", "file", shares=shares))
     stdout_of(operator(node, "snapshot", "save", file))
-    assert awaited(node, "LendRootKey")
+    assert wait_for_records(node, "LendRootKey")
     stdout_of(operator(node, "snapshot", "schedule", "--every", "1h"))
     scheduled = json.loads(
         wait_for(lambda: operator(node, "snapshot", "drill", "--format", "json").stdout, 60, "a proof", every=0.3)
@@ -394,7 +394,11 @@ def test_close_persists_across_restarts_and_reaches_nodes_that_were_down(three_n
     for node in three_nodes.nodes:
         open_node(node)
     three_nodes.wait_until_healthy()
-    assert serves_secret(third) and awaited(leader, "CloseCluster") and len(awaited(leader, "NodeClosed")) == 4
+    assert (
+        serves_secret(third)
+        and wait_for_records(leader, "CloseCluster")
+        and len(wait_for_records(leader, "NodeClosed")) == 4
+    )
 
     leader, (second, away) = three_nodes.leader_and_others()
     away.kill()

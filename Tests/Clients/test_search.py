@@ -8,16 +8,16 @@ from typing import Any
 
 import pytest
 
-from support.audit import awaited
-from support.denials import signed
-from support.functions import Turn, ask, call, policy, register
-from support.identities import as_somebody
-from support.keys import Identity, neighbour, user
+from support.audit import wait_for_records
+from support.denials import signed_call
+from support.functions import Invocation, call, policy, raw_call, register
+from support.identities import client_with_credentials
+from support.keys import Identity, new_account_root, user
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name, new_value
 from support.operator import conclave
 from support.regions import Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("secretsmanager")
@@ -41,22 +41,22 @@ class SampleAccount:
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        self.root = neighbour(node)
-        self.iam = as_somebody(node, self.root.credentials, "iam")
+        self.root = new_account_root(node)
+        self.iam = client_with_credentials(node, self.root.credentials, "iam")
         self.arns = {name: self.root.sm.create_secret(Name=name, SecretString=new_value())["ARN"] for name in NAMES}
 
-    def ask(self, who: Identity, **members: Any) -> Any:
-        return signed(self.node, who.credentials, "conclave", "SearchSecrets", members)
+    def raw_search(self, who: Identity, **members: Any) -> Any:
+        return signed_call(self.node, who.credentials, "conclave", "SearchSecrets", members)
 
     def search(self, who: Identity, **members: Any) -> dict:
-        answer = self.ask(who, **members)
+        answer = self.raw_search(who, **members)
         assert answer.status == 200, answer.body
         return answer.json
 
     def names(self, who: Identity, **members: Any) -> list[str]:
         return [secret["Name"] for secret in self.search(who, **members)["SecretList"]]
 
-    def somebody(self, *statements: dict) -> Identity:
+    def new_user(self, *statements: dict) -> Identity:
         who = user(self.node, of=self.root)
         if statements:
             self.iam.put_user_policy(
@@ -80,7 +80,7 @@ def account(node: Node) -> SampleAccount:
 @pytest.fixture(scope="module")
 def folder_reader(account: SampleAccount) -> Identity:
     """A user who may read one folder, but may not list secrets."""
-    who = account.somebody()
+    who = account.new_user()
     done = account.command(
         account.root, "access", "grant", "--read", "prod/payments/*", "--user", who.arn.rpartition("/")[2]
     )
@@ -98,7 +98,7 @@ def test_search_matches_substrings_case_insensitively(account: SampleAccount) ->
     assert account.names(account.root, Text="stripe", Prefix="prod/w") == ["prod/web/stripe"]
     assert account.names(account.root, Prefix="PROD/") == account.names(account.root, Text="ü*") == []
     assert account.search(account.root, Text="top")["SecretList"] == [
-        signed(account.node, account.root.credentials, "secretsmanager", "ListSecrets", {}).json["SecretList"][-1]
+        signed_call(account.node, account.root.credentials, "secretsmanager", "ListSecrets", {}).json["SecretList"][-1]
     ]
 
 
@@ -110,7 +110,7 @@ def test_names_filter_matches_exact_names(account: SampleAccount, folder_reader:
     )
     token = account.search(account.root, Names=names, MaxResults=1)["NextToken"]
     assert account.names(account.root, Names=names, NextToken=token) == ["top"]
-    assert account.ask(account.root, NextToken=token).json["__type"] == "InvalidNextTokenException"
+    assert account.raw_search(account.root, NextToken=token).json["__type"] == "InvalidNextTokenException"
 
 
 def test_search_lists_folders_with_their_counts(account: SampleAccount, folder_reader: Identity) -> None:
@@ -134,7 +134,7 @@ def test_folder_grant_allows_search_and_reveals_no_other_names(account: SampleAc
     assert (
         account.search(folder_reader, Prefix="prod/web/")
         == account.search(folder_reader, Prefix="none/")
-        == account.search(account.somebody())
+        == account.search(account.new_user())
         == {"SecretList": []}
     )
     pages = [account.search(folder_reader, MaxResults=1)]
@@ -151,20 +151,23 @@ def test_folder_grant_allows_search_and_reveals_no_other_names(account: SampleAc
     )
     assert "NextToken" not in account.search(folder_reader, Text="stripe", MaxResults=1)
     for who, more in (account.root, {}), (folder_reader, {"Text": "e"}):
-        assert account.ask(who, NextToken=pages[0]["NextToken"], **more).json["__type"] == "InvalidNextTokenException"
+        assert (
+            account.raw_search(who, NextToken=pages[0]["NextToken"], **more).json["__type"]
+            == "InvalidNextTokenException"
+        )
 
 
 def test_the_search_agrees_with_describe_secret(account: SampleAccount) -> None:
     sm = account.root.sm
-    guest = account.somebody()
+    guest = account.new_user()
     secrets = "arn:aws:secretsmanager:*:*:secret:"
     callers = [
         guest,
-        account.somebody(allow(account.arns["prod/payments/db"])),
-        account.somebody(allow(secrets + "top-??????"), allow(secrets + "*/stripe-*")),
-        account.somebody(allow(Condition={"StringEquals": {"aws:ResourceTag/team": "web"}})),
-        account.somebody(allow(), {**allow(secrets + "prod/payments/*"), "Effect": "Deny"}),
-        account.somebody({"Effect": "Allow", "NotAction": "iam:*", "NotResource": secrets + "prod/*"}),
+        account.new_user(allow(account.arns["prod/payments/db"])),
+        account.new_user(allow(secrets + "top-??????"), allow(secrets + "*/stripe-*")),
+        account.new_user(allow(Condition={"StringEquals": {"aws:ResourceTag/team": "web"}})),
+        account.new_user(allow(), {**allow(secrets + "prod/payments/*"), "Effect": "Deny"}),
+        account.new_user({"Effect": "Allow", "NotAction": "iam:*", "NotResource": secrets + "prod/*"}),
         account.root,
     ]
     sm.tag_resource(SecretId="prod/web/stripe", Tags=[{"Key": "team", "Value": "web"}])
@@ -173,7 +176,7 @@ def test_the_search_agrees_with_describe_secret(account: SampleAccount) -> None:
     try:
         for who in callers:
             answers = {
-                name: signed(account.node, who.credentials, "secretsmanager", "DescribeSecret", {"SecretId": name})
+                name: signed_call(account.node, who.credentials, "secretsmanager", "DescribeSecret", {"SecretId": name})
                 for name in NAMES
             }
             described = [name for name in NAMES if answers[name].status == 200]
@@ -185,13 +188,13 @@ def test_the_search_agrees_with_describe_secret(account: SampleAccount) -> None:
 
 @pytest.mark.parametrize("action", ["secretsmanager:ListSecrets", "conclave:SearchSecrets"])
 def test_only_an_explicit_deny_blocks_the_search(account: SampleAccount, folder_reader: Identity, action: str) -> None:
-    denied = account.somebody(allow(), {"Effect": "Deny", "Action": action, "Resource": "*"})
-    refusal = account.ask(denied).json
+    denied = account.new_user(allow(), {"Effect": "Deny", "Action": action, "Resource": "*"})
+    refusal = account.raw_search(denied).json
     assert refusal["__type"] == "AccessDeniedException" and action in refusal["Message"]
     for who, decision in (denied, "explicit_deny"), (folder_reader, "allowed"):
         query = {"principal": who.arn, "action": "conclave:SearchSecrets", "resource": "*"}
         assert (
-            signed(account.node, account.root.credentials, "conclave", "ExplainAccess", query).json["decision"]
+            signed_call(account.node, account.root.credentials, "conclave", "ExplainAccess", query).json["decision"]
             == decision
         )
 
@@ -219,12 +222,12 @@ def test_rotation_is_still_shown_as_failing_during_its_retry(node: Node, sm: Any
     function = register(node)
     sm.rotate_secret(SecretId=secret["ARN"], RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     assert "RotationFailingSince" not in found()
-    Turn(node, function).end("the database refuses")
-    retry = Turn(node, function)
+    Invocation(node, function).end("the database refuses")
+    retry = Invocation(node, function)
     assert found()["RotationState"] == "running" and "RotationFailingSince" in found()
-    retry.work(new_value()).end()
+    retry.perform_step(new_value()).end()
     for _ in range(3):
-        Turn(node, function).work(new_value()).end()
+        Invocation(node, function).perform_step(new_value()).end()
     assert found()["RotationState"] == "idle" and "RotationFailingSince" not in found()
 
 
@@ -240,13 +243,13 @@ def test_rotation_is_still_shown_as_failing_during_its_retry(node: Node, sm: Any
     ],
 )
 def test_invalid_search_requests_are_rejected(node: Node, members: dict, code: str) -> None:
-    assert ask(node, "SearchSecrets", **members).json["__type"] == code
+    assert raw_call(node, "SearchSecrets", **members).json["__type"] == code
 
 
 def test_search_is_audited_without_its_text(own_node: Node) -> None:
     own_node.client().create_secret(Name="prod/stripe")
     call(own_node, "SearchSecrets", Text="stripe")
-    record = json.dumps(awaited(own_node, "SearchSecrets"))
+    record = json.dumps(wait_for_records(own_node, "SearchSecrets"))
     assert "stripe" not in record and "found" in record
 
 
@@ -301,7 +304,7 @@ def test_authors_are_replicated_to_another_region(tmp_path: Any) -> None:
 @LONG
 @pytest.mark.about("replicas")
 def test_older_region_gets_no_authors_and_search_falls_back_to_list_secrets(tmp_path: Any) -> None:
-    regions = Regions(tmp_path, away_binary=previous("--0.8"))
+    regions = Regions(tmp_path, away_binary=previous_executable("--0.8"))
     try:
         for name in "prod/Stripe", "prod/db", "dev/stripe":
             regions.home.client().create_secret(

@@ -11,13 +11,13 @@ from botocore.exceptions import ClientError
 
 from support.cluster import Cluster
 from support.denials import EVERYTHING, deny
-from support.functions import Turn, make_role, policy, register, wait_for_event
-from support.identities import as_somebody
+from support.functions import Invocation, make_role, policy, register, wait_for_event
+from support.identities import client_with_credentials
 from support.keys import Identity, outcome, user
 from support.node import Node, executable, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
@@ -63,7 +63,7 @@ def tagging_call(node: Node, who: Identity, operation: str) -> Any:
         arn = node.client(service="iam").create_policy(PolicyName=new_name("p"), PolicyDocument=policy(EVERYTHING))[
             "Policy"
         ]["Arn"]
-        return lambda given: as_somebody(node, who.credentials, "iam").tag_policy(PolicyArn=arn, Tags=given)
+        return lambda given: client_with_credentials(node, who.credentials, "iam").tag_policy(PolicyArn=arn, Tags=given)
     members = (
         {} if operation == "CreateKey" else {"KeyId": node.client(service="kms").create_key()["KeyMetadata"]["Arn"]}
     )
@@ -115,7 +115,7 @@ def test_session_tags_reject_keys_that_differ_only_in_case(node):
     who = user(node, "sts:*")
     trust = policy({"Effect": "Allow", "Action": ["sts:AssumeRole", "sts:TagSession"], "Principal": {"AWS": who.arn}})
     role = node.client(service="iam").create_role(RoleName=new_name("r"), AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-    sts = as_somebody(node, who.credentials, "sts")
+    sts = client_with_credentials(node, who.credentials, "sts")
     pair = tags(TEAM="green", team="red")
     with refusal("InvalidParameterValue", containing=["Duplicate tag keys"]):
         sts.assume_role(RoleArn=role, RoleSessionName="session", Tags=pair)
@@ -176,7 +176,7 @@ def allow_get_function(node: Node, function: str, principal: str) -> None:
 
 
 def get_function_outcome(node: Node, credentials: dict, function: str) -> str:
-    return outcome(as_somebody(node, credentials, "lambda").get_function, FunctionName=function)
+    return outcome(client_with_credentials(node, credentials, "lambda").get_function, FunctionName=function)
 
 
 def test_function_permission_does_not_pass_to_a_new_user_of_the_same_name(node):
@@ -217,9 +217,9 @@ def test_function_permission_does_not_pass_to_a_new_role_of_the_same_name(node):
     def new_role() -> tuple[str, dict]:
         trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": who.arn}})
         arn = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
-        return arn, as_somebody(node, who.credentials, "sts").assume_role(RoleArn=arn, RoleSessionName="session")[
-            "Credentials"
-        ]
+        return arn, client_with_credentials(node, who.credentials, "sts").assume_role(
+            RoleArn=arn, RoleSessionName="session"
+        )["Credentials"]
 
     arn, session = new_role()
     allow_get_function(node, function, arn)
@@ -238,7 +238,7 @@ def test_add_permission_rejects_a_nonexistent_principal(node, principal):
 
 
 def test_function_policy_from_an_older_release_still_works(make_node):
-    old = previous("--0.8")
+    old = previous_executable("--0.8")
     node = make_node(binary=old).start()
     function = register(node)
     who = user(node)
@@ -262,8 +262,8 @@ def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name
         sm = nodes[0].client()
         sm.create_secret(Name=name, SecretString=new_value())
         sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-        turn = Turn(nodes[0], function)
-        clients = [as_somebody(node, turn.invocation["Credentials"]) for node in nodes]
+        turn = Invocation(nodes[0], function)
+        clients = [client_with_credentials(node, turn.invocation["Credentials"]) for node in nodes]
         # Wait until LastAccessedDate is stored, because only then are reads served from the cache.
         wait_for(
             lambda: (
@@ -273,14 +273,14 @@ def test_step_credentials_expire_on_every_node_when_the_step_ends(tmp_path, name
             "the access",
         )
         assert {outcome(client.get_secret_value, SecretId=name) for client in clients * 3} == {"ok"}
-        turn.work(new_value()).end()
+        turn.perform_step(new_value()).end()
         assert {outcome(client.get_secret_value, SecretId=name) for client in reversed(clients)} == {SESSION_ENDED}
-        following = Turn(nodes[1], function)
+        following = Invocation(nodes[1], function)
         assert {outcome(client.put_secret_value, SecretId=name, SecretString="late") for client in clients} == {
             SESSION_ENDED
         }
         assert {
-            outcome(as_somebody(node, following.invocation["Credentials"]).get_secret_value, SecretId=name)
+            outcome(client_with_credentials(node, following.invocation["Credentials"]).get_secret_value, SecretId=name)
             for node in nodes
         } == {"ok"}
     finally:
@@ -298,7 +298,7 @@ def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
 
     def outcomes() -> set[tuple[str, str, str]]:
         clients = [
-            [as_somebody(node, session, service) for service in ("secretsmanager", "kms", "sts")]
+            [client_with_credentials(node, session, service) for service in ("secretsmanager", "kms", "sts")]
             for session in sessions
         ]
         return {
@@ -308,13 +308,13 @@ def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
 
     with ThreadPoolExecutor(1) as pool:
         invoked = pool.submit(node.client(service="lambda").invoke, FunctionName=function, InvocationType=kind)
-        turn = Turn(node, function)
+        turn = Invocation(node, function)
         sessions = [turn.invocation["Credentials"]]
         for _ in range(2):
             sessions.append(
-                as_somebody(node, sessions[-1], "sts").assume_role(RoleArn=other["Arn"], RoleSessionName="chained")[
-                    "Credentials"
-                ]
+                client_with_credentials(node, sessions[-1], "sts").assume_role(
+                    RoleArn=other["Arn"], RoleSessionName="chained"
+                )["Credentials"]
             )
         assert outcomes() == {("ok", "ok", "ok")}
         turn.end()
@@ -325,7 +325,7 @@ def test_sessions_that_a_function_opens_end_with_its_invocation(node, kind):
 def test_step_cannot_create_a_secret_named_like_the_arn_of_its_secret(node, sm, secret, name):
     function = register(node)
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function)
-    assert outcome(Turn(node, function).client().create_secret, Name=secret["ARN"].split(":")[-1]) == DENIED
+    assert outcome(Invocation(node, function).client().create_secret, Name=secret["ARN"].split(":")[-1]) == DENIED
 
 
 @pytest.mark.parametrize("is_denied", [False, True])
@@ -341,7 +341,7 @@ def test_error_masking_does_not_confirm_a_guess_of_a_denied_version(node, sm, se
     for value in (guess, new_value()):
         sm.put_secret_value(SecretId=name, SecretString=value)
     token = sm.rotate_secret(SecretId=name, RotationLambdaARN=function)["VersionId"]
-    Turn(node, function).end(error=f"is it {guess}")
+    Invocation(node, function).end(error=f"is it {guess}")
     assert (guess in wait_for_event(node, name, token, "stepFailed")["Detail"]) == is_denied
 
 

@@ -30,11 +30,11 @@ class SecretCLI:
     def __init__(self, environment):
         self.environment = environment
 
-    def but(self, **variables):
+    def with_variables(self, **variables):
         return SecretCLI(self.environment | variables)
 
-    def of(self, somebody):
-        return self.but(
+    def as_identity(self, somebody):
+        return self.with_variables(
             AWS_ACCESS_KEY_ID=somebody.credentials["AccessKeyId"],
             AWS_SECRET_ACCESS_KEY=somebody.credentials["SecretAccessKey"],
         )
@@ -187,7 +187,9 @@ def test_rejected_set_creates_nothing(cli, sm, name, value, tmp_path):
 
 
 def test_set_needs_only_the_create_or_put_permission(node, cli, sm, name):
-    creator, writer = (cli.of(user(node, f"secretsmanager:{action}")) for action in ("CreateSecret", "PutSecretValue"))
+    creator, writer = (
+        cli.as_identity(user(node, f"secretsmanager:{action}")) for action in ("CreateSecret", "PutSecretValue")
+    )
     assert "secretsmanager:CreateSecret" in writer.refusal("set", name, typed=b"0")
     creator("set", name, typed=b"1")
     assert "secretsmanager:PutSecretValue" in creator.refusal("set", name, typed=b"2")
@@ -234,12 +236,12 @@ def test_fails_over_to_the_next_endpoint(node, cli, secret, value):
     down = f"https://127.0.0.1:{free_ports(1)[0]}"
     both = f"{down},{node.endpoint}"
     assert cli("get", secret["Name"], "--endpoint-url", both).decode() == value
-    assert cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=both)("get", secret["Name"]).decode() == value
+    assert cli.with_variables(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=both)("get", secret["Name"]).decode() == value
     # CONCLAVE_ENDPOINTS is ignored if it does not include AWS_ENDPOINT_URL, or if --endpoint-url is given.
-    assert f"no answer from {down}" in cli.but(AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=node.endpoint).refusal(
-        "get", secret["Name"]
-    )
-    assert f"no answer from {down}" in cli.but(CONCLAVE_ENDPOINTS=both).refusal(
+    assert f"no answer from {down}" in cli.with_variables(
+        AWS_ENDPOINT_URL=down, CONCLAVE_ENDPOINTS=node.endpoint
+    ).refusal("get", secret["Name"])
+    assert f"no answer from {down}" in cli.with_variables(CONCLAVE_ENDPOINTS=both).refusal(
         "get", secret["Name"], "--endpoint-url", down
     )
 
@@ -251,7 +253,7 @@ def with_editor(cli, tmp_path, script):
     """Returns a CLI whose editor runs `script`, after writing the path of the edited file to `tmp_path/file`."""
     (tmp_path / "editor").write_text(f'echo "$1" > {tmp_path}/file\n{script}\n')
     # XDG_RUNTIME_DIR points to a directory on disk, which the command must skip in favor of one in memory.
-    return cli.but(EDITOR=f"sh {tmp_path}/editor", XDG_RUNTIME_DIR=str(tmp_path))
+    return cli.with_variables(EDITOR=f"sh {tmp_path}/editor", XDG_RUNTIME_DIR=str(tmp_path))
 
 
 def is_edit_directory_removed(tmp_path):
@@ -314,7 +316,7 @@ def test_only_one_of_several_concurrent_edits_wins(cli, sm, secret, tmp_path):
 
 
 def test_edit_without_the_right_to_move_labels_leaves_no_draft(node, cli, sm, secret, tmp_path):
-    writer = cli.of(user(node, "secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"))
+    writer = cli.as_identity(user(node, "secretsmanager:GetSecretValue", "secretsmanager:PutSecretValue"))
     assert "UpdateSecretVersionStage" in with_editor(writer, tmp_path, 'echo mine > "$1"').refusal(
         "edit", secret["Name"]
     )
@@ -333,7 +335,7 @@ def test_vim_swap_and_undo_files_are_disabled_even_through_a_symlink(cli, secret
     (tmp_path / "vim.basic").write_text(f'#!/bin/sh\necho "$@" > {tmp_path}/options\n')
     (tmp_path / "vim.basic").chmod(0o700)
     (tmp_path / "vi").symlink_to("vim.basic")
-    cli.but(EDITOR="vi -f", PATH=f"{tmp_path}:{os.environ['PATH']}")("edit", secret["Name"])
+    cli.with_variables(EDITOR="vi -f", PATH=f"{tmp_path}:{os.environ['PATH']}")("edit", secret["Name"])
     assert (tmp_path / "options").read_text().startswith("-f -n -i NONE -c set noundofile")
 
 
@@ -371,7 +373,7 @@ def test_list_matches_substrings_and_prints_a_tree(node, cli, sm):
         "└── zoo/",
         "    └── stripe",
     ]
-    assert cli.of(user(node)).json("list", top) == {"secrets": []}
+    assert cli.as_identity(user(node)).json("list", top) == {"secrets": []}
 
 
 def test_history_shows_authors_and_rollback_restores_a_version(node, cli, sm, secret, value):

@@ -17,7 +17,7 @@ from support.identities import document
 from support.manual import blocks
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("everyday")
@@ -255,7 +255,7 @@ def test_unreachable_cluster_fails_at_startup(node):
 
 
 def test_clients_poll_an_older_release_and_watch_after_its_upgrade(make_node, watch):
-    old = make_node(binary=previous("--0.8")).start()
+    old = make_node(binary=previous_executable("--0.8")).start()
     assert "upgrade all its nodes to release 0.9.0" in watch_error(old, "db")
     old.client().create_secret(Name="db", SecretString="one")
     program = (

@@ -25,10 +25,10 @@ from support.sign_in_flow import (  # noqa: F401
     assert_refused,
     browser,
     cluster,
-    first,
+    first_node,
     login,
     provider,
-    scripted,
+    shared_provider,
     with_query,
 )
 from support.sign_in_providers import json_reply
@@ -69,19 +69,19 @@ NODE_COUNT = 1
     ],
 )
 def test_invalid_link_is_refused_without_a_redirect(
-    first: Node, browser: Browser, client: str, changes: dict, words: str
+    first_node: Node, browser: Browser, client: str, changes: dict, words: str
 ) -> None:
-    page = browser.request(Login(first, client).url(**changes))
+    page = browser.request(Login(first_node, client).url(**changes))
     assert_refused(page, 400, words)
-    assert list(page.links.values()) == [f"{first.endpoint}/console"] and not browser.cookies
+    assert list(page.links.values()) == [f"{first_node.endpoint}/console"] and not browser.cookies
 
 
 def test_state_is_bound_to_the_browser_that_started_the_sign_in(
-    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
     url = browser.callback_url(login.url(), "alice")
     calls = provider.calls["/token"]
-    other = Browser(first, provider)
+    other = Browser(first_node, provider)
     assert_refused(other.request(url), 400, "another browser")
     other.request(login.url())
     assert_refused(other.request(url), 400, "another browser")
@@ -118,9 +118,9 @@ def test_provider_error_is_shown_without_its_free_text(browser: Browser, login: 
     assert "555-0100" not in page.body
 
 
-def test_confirmation_page_does_not_show_a_code_from_the_url(first: Node, browser: Browser) -> None:
+def test_confirmation_page_does_not_show_a_code_from_the_url(first_node: Node, browser: Browser) -> None:
     assert_refused(
-        browser.request(f"{first.endpoint}/v1/sessions/confirmation?code=a&state=b"), 400, "aws login --remote"
+        browser.request(f"{first_node.endpoint}/v1/sessions/confirmation?code=a&state=b"), 400, "aws login --remote"
     )
 
 
@@ -153,9 +153,9 @@ def test_invalid_id_token_is_refused(
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, words)
 
 
-def test_many_groups_fit_into_the_form(first: Node, provider: ScriptedProvider) -> None:
+def test_many_groups_fit_into_the_form(first_node: Node, provider: ScriptedProvider) -> None:
     provider.claims = {"groups": ["payments", *(f"{number:024}" for number in range(499))]}
-    assert sign_in(first, provider, "alice").renew().client("sts").get_caller_identity()
+    assert sign_in(first_node, provider, "alice").renew().client("sts").get_caller_identity()
 
 
 def test_markup_in_a_name_is_escaped(provider: ScriptedProvider, browser: Browser, login: Login) -> None:
@@ -187,9 +187,9 @@ def test_invalid_provider_response_is_refused(
 
 
 def test_hung_provider_does_not_block_renewals(
-    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
-    session = sign_in(first, provider, "alice")
+    session = sign_in(first_node, provider, "alice")
     calls = provider.calls["/token"]
     provider.faults["/token"] = provider.hang
     with ThreadPoolExecutor() as pool:
@@ -197,7 +197,7 @@ def test_hung_provider_does_not_block_renewals(
         wait_for(lambda: provider.calls["/token"] > calls, 30, "the call to the provider")
         assert session.renew().client("sts").get_caller_identity()
         assert_refused(page.result(), 502, "does not answer")
-    wait_for(lambda: f"no answer from {provider.url}" in first.log.read_text(), 30, "the cause in the log")
+    wait_for(lambda: f"no answer from {provider.url}" in first_node.log.read_text(), 30, "the cause in the log")
 
 
 def test_provider_key_rotation_during_sign_in_works_but_unpublished_keys_fail(

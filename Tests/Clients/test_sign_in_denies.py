@@ -12,14 +12,23 @@ import time
 import pytest
 
 from support.admin import run_admin
-from support.findings import shown
+from support.findings import findings_with_code
 from support.functions import policy
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.keys import make_key, outcome
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.sign_in import enable, sign_in
-from support.sign_in_flow import add_person, cluster, create_role, first, provider, role_page, scripted, trust_statement  # noqa: F401
+from support.sign_in_flow import (  # noqa: F401
+    add_person,
+    cluster,
+    create_role,
+    first_node,
+    provider,
+    role_page,
+    shared_provider,
+    trust_statement,
+)
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("signin", "explain")
@@ -40,8 +49,8 @@ COLLEAGUE = {
 
 
 @pytest.fixture(scope="module", autouse=True)
-def settings(cluster, scripted) -> None:
-    enable(cluster.nodes[0], scripted, *SETTINGS)
+def settings(cluster, shared_provider) -> None:
+    enable(cluster.nodes[0], shared_provider, *SETTINGS)
 
 
 def deny_in_secret(node, condition: dict) -> str:
@@ -53,16 +62,16 @@ def deny_in_secret(node, condition: dict) -> str:
     return arn
 
 
-def test_a_deny_on_the_source_identity_matches_an_address_in_any_case(first, scripted) -> None:
+def test_a_deny_on_the_source_identity_matches_an_address_in_any_case(first_node, shared_provider) -> None:
     address = "Jose.Garcia@Example.org"
-    person = add_person(scripted, **{**COLLEAGUE, "email": address})
-    role = create_role(first, scripted, CHAIN)
-    allowed = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": "Ann@Example.org"}})
-    denied = deny_in_secret(first, {"StringEquals": {"aws:SourceIdentity": address}})
+    person = add_person(shared_provider, **{**COLLEAGUE, "email": address})
+    role = create_role(first_node, shared_provider, CHAIN)
+    allowed = deny_in_secret(first_node, {"StringEquals": {"aws:SourceIdentity": "Ann@Example.org"}})
+    denied = deny_in_secret(first_node, {"StringEquals": {"aws:SourceIdentity": address}})
     condition = {"StringEquals": {"sts:SourceIdentity": address}}
-    guarded = create_role(first, scripted, trust_statement(scripted, condition, "Deny"))
-    assert {role, guarded} & set(role_page(first, scripted, person).roles) == {role}
-    for client in session_clients(first, scripted, person, role):
+    guarded = create_role(first_node, shared_provider, trust_statement(shared_provider, condition, "Deny"))
+    assert {role, guarded} & set(role_page(first_node, shared_provider, person).roles) == {role}
+    for client in session_clients(first_node, shared_provider, person, role):
         assert [outcome(client.get_secret_value, SecretId=arn) for arn in (allowed, denied)] == ["ok", DENIED]
 
 
@@ -71,7 +80,9 @@ def session_clients(node, provider, sub: str, role: str) -> list:
     login = sign_in(node, provider, sub, role)
     return [
         login.client(),
-        as_somebody(node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"]),
+        client_with_credentials(
+            node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"]
+        ),
     ]
 
 
@@ -94,7 +105,7 @@ def assert_deny_holds(
 
     def results(sub: str) -> dict:
         login = sign_in(node, provider, sub, role)
-        derived = as_somebody(
+        derived = client_with_credentials(
             node, login.client("sts").assume_role(RoleArn=role, RoleSessionName="derived")["Credentials"]
         )
         found = {
@@ -112,7 +123,9 @@ def assert_deny_holds(
     provider.userinfo = userinfo or {}
     assert not {place: result for place, result in results(denied).items() if not result.startswith("AccessDenied")}
     assert not [
-        finding for finding in shown(node, NEVER_APPLIES) if finding["subject"] in (role, guarded, chained, by_secret)
+        finding
+        for finding in findings_with_code(node, NEVER_APPLIES)
+        if finding["subject"] in (role, guarded, chained, by_secret)
     ]
 
 
@@ -178,50 +191,56 @@ def assert_deny_holds(
         ),
     ],
 )
-def test_deny_on_a_claim_applies(first, provider, operator, key, value, claims):
+def test_deny_on_a_claim_applies(first_node, provider, operator, key, value, claims):
     denied = add_person(provider, **{**COLLEAGUE, **claims})
     colleague = add_person(provider, **COLLEAGUE)
-    assert_deny_holds(first, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
+    assert_deny_holds(first_node, provider, {operator: {f"{provider.host}:{key}": value}}, denied, colleague)
 
 
 @LONG
-def test_deny_on_the_subject_applies(first, provider):
+def test_deny_on_the_subject_applies(first_node, provider):
     denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
-    assert_deny_holds(first, provider, {"StringEquals": {f"{provider.host}:sub": denied}}, denied, colleague)
+    assert_deny_holds(first_node, provider, {"StringEquals": {f"{provider.host}:sub": denied}}, denied, colleague)
 
 
 @LONG
-def test_deny_applies_to_a_group_sent_only_in_userinfo(first, provider):
+def test_deny_applies_to_a_group_sent_only_in_userinfo(first_node, provider):
     denied, colleague = (add_person(provider, **COLLEAGUE) for _ in range(2))
     condition = {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}
-    assert_deny_holds(first, provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]})
+    assert_deny_holds(first_node, provider, condition, denied, colleague, userinfo={"groups": ["staff", "contractors"]})
 
 
 @LONG
-def test_deny_applies_to_a_group_from_a_nested_claim(first, provider):
+def test_deny_applies_to_a_group_from_a_nested_claim(first_node, provider):
     denied, colleague = (add_person(provider, realm_access={"roles": [group]}) for group in ("contractors", "staff"))
-    enable(first, provider, "--groups-claim", "realm_access.roles")
+    enable(first_node, provider, "--groups-claim", "realm_access.roles")
     try:
         assert_deny_holds(
-            first, provider, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}}, denied, colleague
+            first_node,
+            provider,
+            {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}},
+            denied,
+            colleague,
         )
     finally:
-        enable(first, provider, *SETTINGS)
+        enable(first_node, provider, *SETTINGS)
 
 
 @LONG
-def test_deny_on_mfa_age_applies(first, provider):
+def test_deny_on_mfa_age_applies(first_node, provider):
     denied = add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 7200)
     colleague = add_person(provider, **COLLEAGUE)
-    assert_deny_holds(first, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague)
+    assert_deny_holds(
+        first_node, provider, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}}, denied, colleague
+    )
 
 
 @LONG
-def test_mfa_age_increases_during_a_session(first, provider):
-    arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
-    role = create_role(first, provider, CHAIN)
+def test_mfa_age_increases_during_a_session(first_node, provider):
+    arn = deny_in_secret(first_node, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
+    role = create_role(first_node, provider, CHAIN)
     clients = session_clients(
-        first, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role
+        first_node, provider, add_person(provider, **COLLEAGUE, auth_time=int(time.time()) - 3596), role
     )
 
     def reads() -> set[str]:
@@ -231,47 +250,49 @@ def test_mfa_age_increases_during_a_session(first, provider):
     wait_for(lambda: reads() == {DENIED}, 15, "the Deny to apply", every=0.3)
 
 
-def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first, provider):
-    arn = deny_in_secret(first, {"Bool": {"conclave:SignIn": "true"}})
+def test_deny_on_the_sign_in_key_blocks_only_signed_in_people(first_node, provider):
+    arn = deny_in_secret(first_node, {"Bool": {"conclave:SignIn": "true"}})
     clients = [
-        *session_clients(first, provider, add_person(provider, **COLLEAGUE), create_role(first, provider, CHAIN)),
-        first.client(),
+        *session_clients(
+            first_node, provider, add_person(provider, **COLLEAGUE), create_role(first_node, provider, CHAIN)
+        ),
+        first_node.client(),
     ]
     assert [outcome(client.get_secret_value, SecretId=arn) for client in clients] == [DENIED, DENIED, "ok"]
 
 
 @LONG
-def test_batch_reads_and_explain_honour_a_deny_on_a_group(first, provider):
-    arn = deny_in_secret(first, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}})
-    role = create_role(first, provider, CHAIN)
+def test_batch_reads_and_explain_honour_a_deny_on_a_group(first_node, provider):
+    arn = deny_in_secret(first_node, {"ForAnyValue:StringEquals": {f"{provider.host}:groups": "contractors"}})
+    role = create_role(first_node, provider, CHAIN)
     for group, decision, count in [("staff", "allowed", 1), ("contractors", "explicit_deny", 0)]:
         sub = add_person(provider, groups=[group])
-        for client in session_clients(first, provider, sub, role):
+        for client in session_clients(first_node, provider, sub, role):
             assert len(client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]) == count
         done = run_admin(
-            first, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn
+            first_node, "access", "explain", "--principal", sub, "--action", "GetSecretValue", "--resource", arn
         )
         assert json.loads(done.stdout)["decision"] == decision
 
 
-def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, provider):
+def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first_node, provider):
     def findings() -> dict[str, dict]:
-        return {finding["subject"]: finding for finding in shown(first, NEVER_APPLIES)}
+        return {finding["subject"]: finding for finding in findings_with_code(first_node, NEVER_APPLIES)}
 
-    iam = first.client(service="iam")
+    iam = first_node.client(service="iam")
     user = new_name("user-")
     in_vpc = {"StringEquals": {"aws:SourceVpc": "vpc-1"}}
     user_arn = iam.create_user(UserName=user)["User"]["Arn"]
     iam.put_user_policy(
         UserName=user, PolicyName="deny", PolicyDocument=policy({**DENY_READ, "Sid": "InVpc", "Condition": in_vpc})
     )
-    secret = deny_in_secret(first, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
-    role = create_role(first, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
+    secret = deny_in_secret(first_node, {"ForAnyValue:StringEquals": {"other.example.org:groups": "contractors"}})
+    role = create_role(first_node, provider, trust_statement(provider, {"Bool": {"conclave:SignedIn": "true"}}, "Deny"))
     key = make_key(
-        first, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc}
+        first_node, {"Effect": "Deny", "Principal": "*", "Action": "kms:Decrypt", "Resource": "*", "Condition": in_vpc}
     )
     # A negated condition is true when the key is absent, so this Deny does apply and is not a finding.
-    deny_in_secret(first, {"StringNotEquals": {"aws:SourceVpc": "vpc-1"}})
+    deny_in_secret(first_node, {"StringNotEquals": {"aws:SourceVpc": "vpc-1"}})
     expected = {
         user_arn: "'InVpc'",
         secret: "other.example.org:groups",
@@ -283,18 +304,21 @@ def test_a_deny_that_can_never_apply_is_a_finding_until_it_is_corrected(first, p
         assert finding["severity"] == "warning" and expected[subject] in finding["text"], finding
 
     iam.delete_user_policy(UserName=user, PolicyName="deny")
-    first.client().delete_resource_policy(SecretId=secret)
+    first_node.client().delete_resource_policy(SecretId=secret)
     wait_for(lambda: set(findings()) == {role, key}, 15, "the corrected policies to be no findings", every=0.3)
 
 
 @LONG
-def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first, provider):
-    arn = deny_in_secret(first, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
-    enable(first, provider)
+def test_deny_on_mfa_age_is_a_finding_while_mfa_is_not_configured(first_node, provider):
+    arn = deny_in_secret(first_node, {"NumericGreaterThan": {"aws:MultiFactorAuthAge": "3600"}})
+    enable(first_node, provider)
     try:
         assert (
-            "--mfa-amr" in wait_for(lambda: shown(first, NEVER_APPLIES, arn), 15, "the finding", every=0.3)[0]["text"]
+            "--mfa-amr"
+            in wait_for(lambda: findings_with_code(first_node, NEVER_APPLIES, arn), 15, "the finding", every=0.3)[0][
+                "text"
+            ]
         )
     finally:
-        enable(first, provider, *SETTINGS)
-    wait_for(lambda: not shown(first, NEVER_APPLIES, arn), 15, "the finding to end", every=0.3)
+        enable(first_node, provider, *SETTINGS)
+    wait_for(lambda: not findings_with_code(first_node, NEVER_APPLIES, arn), 15, "the finding to end", every=0.3)

@@ -33,12 +33,12 @@ from support.sign_in_flow import (  # noqa: F401
     check,
     cluster,
     error_of,
-    first,
+    first_node,
     grant,
     login,
     provider,
-    reconfigured,
-    scripted,
+    restore_settings,
+    shared_provider,
 )
 
 pytestmark = pytest.mark.about("signin")
@@ -51,17 +51,17 @@ NODE_COUNT = 3
 
 @pytest.mark.parametrize("client", [SAME_DEVICE, CROSS_DEVICE, CONSOLE])
 def test_each_step_may_reach_another_node(
-    cluster: Cluster, first: Node, provider: ScriptedProvider, client: str
+    cluster: Cluster, first_node: Node, provider: ScriptedProvider, client: str
 ) -> None:
     round_robin = itertools.cycle(cluster.nodes)
-    browser = Browser(first, provider, balancer=lambda: next(round_robin))
-    login = Login(first, client)
+    browser = Browser(first_node, provider, balancer=lambda: next(round_robin))
+    login = Login(first_node, client)
     page = browser.role_page(login.url(), "alice")
     assert page.roles == [f"arn:aws:iam::{ACCOUNT}:role/{name}" for name in ("payments", "reports")]
     assert ("asks to act as you" in page.text) == (client != CONSOLE) and "alice@example.org" in page.text
     login.redeem(login.code_of(browser.choose(page, "reports")), node=cluster.nodes[1])
     assert login.arn == f"arn:aws:sts::{ACCOUNT}:assumed-role/reports/alice@example.org"
-    assert login.identity["sub"] == login.arn.replace("sts::", f"sts:{first.region}:")
+    assert login.identity["sub"] == login.arn.replace("sts::", f"sts:{first_node.region}:")
     assert (login.answer["tokenType"], login.answer["expiresIn"]) == ("aws_sigv4", 900) and 43_100 < login.answer[
         "sessionExpiresIn"
     ] <= 43_201
@@ -76,15 +76,15 @@ def test_each_step_may_reach_another_node(
     assert error_of(login.renew) == (401, "TOKEN_EXPIRED")
 
 
-def test_any_node_redirects_to_the_public_url(cluster: Cluster, first: Node, browser: Browser) -> None:
+def test_any_node_redirects_to_the_public_url(cluster: Cluster, first_node: Node, browser: Browser) -> None:
     login = Login(cluster.nodes[2], CROSS_DEVICE)
     moved = browser.request(login.url())
-    assert moved.location.startswith(f"{first.endpoint}/v1/authorize?") and not browser.cookies
+    assert moved.location.startswith(f"{first_node.endpoint}/v1/authorize?") and not browser.cookies
     assert login.redeem(login.code_of(browser.choose(browser.role_page(moved.location, "alice")))).arn
 
 
-def test_two_tabs_sign_in_at_once(first: Node, browser: Browser) -> None:
-    logins = [Login(first), Login(first, CONSOLE)]
+def test_two_tabs_sign_in_at_once(first_node: Node, browser: Browser) -> None:
+    logins = [Login(first_node), Login(first_node, CONSOLE)]
     for tab, url in [(tab, browser.callback_url(tab.url(), "alice")) for tab in logins]:
         assert tab.redeem(tab.code_of(browser.choose(browser.request(url)))).arn
 
@@ -98,7 +98,7 @@ def test_cancel_redirects_to_the_client_with_access_denied(browser: Browser, log
 
 
 def test_pages_have_security_headers_and_cookies_do_not_authenticate_api_calls(
-    first: Node, browser: Browser, login: Login
+    first_node: Node, browser: Browser, login: Login
 ) -> None:
     cookie = browser.request(login.url()).headers["Set-Cookie"]
     assert cookie.startswith("__Host-") and cookie.endswith("; Path=/; Secure; HttpOnly; SameSite=Lax")
@@ -113,20 +113,20 @@ def test_pages_have_security_headers_and_cookies_do_not_authenticate_api_calls(
             "no-store",
             "no-referrer",
         ]
-    answer = browser.request(f"{first.endpoint}/", {"Action": "GetCallerIdentity", "Version": "2011-06-15"})
+    answer = browser.request(f"{first_node.endpoint}/", {"Action": "GetCallerIdentity", "Version": "2011-06-15"})
     assert answer.status == 403 and "MissingAuthenticationToken" in answer.body
 
 
-@pytest.mark.usefixtures("reconfigured")
-def test_sign_in_works_with_a_third_party_provider(first: Node, tmp_path: Any) -> None:
+@pytest.mark.usefixtures("restore_settings")
+def test_sign_in_works_with_a_third_party_provider(first_node: Node, tmp_path: Any) -> None:
     with MockProvider(tmp_path) as mock:
         mock.add_person("alice", **ALICE)
-        enable(first, mock, "--userinfo")
-        grant(first, "payments", "mocked")
-        status, checks = check(first)
+        enable(first_node, mock, "--userinfo")
+        grant(first_node, "payments", "mocked")
+        status, checks = check(first_node)
         assert status == 0 and ("client", "ok") in checks, checks
         assert (
-            sign_in(first, mock, "alice", "mocked")
+            sign_in(first_node, mock, "alice", "mocked")
             .renew()
             .client("sts")
             .get_caller_identity()["Arn"]
@@ -134,24 +134,24 @@ def test_sign_in_works_with_a_third_party_provider(first: Node, tmp_path: Any) -
         )
 
 
-@pytest.mark.usefixtures("reconfigured")
+@pytest.mark.usefixtures("restore_settings")
 @pytest.mark.parametrize("method, flags", [("client_secret_post", []), ("none", ["--public-client"])])
 def test_client_secret_post_and_public_clients_work(
-    first: Node, provider: ScriptedProvider, method: str, flags: list
+    first_node: Node, provider: ScriptedProvider, method: str, flags: list
 ) -> None:
     provider.discovery = {"token_endpoint_auth_methods_supported": [method]}
-    enable(first, provider, *flags)
-    assert check(first)[0] == 0 and sign_in(first, provider, "alice").arn
+    enable(first_node, provider, *flags)
+    assert check(first_node)[0] == 0 and sign_in(first_node, provider, "alice").arn
 
 
-@pytest.mark.usefixtures("reconfigured")
+@pytest.mark.usefixtures("restore_settings")
 def test_userinfo_adds_groups_only_for_the_same_subject(
-    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
-    enable(first, provider, "--userinfo")
+    enable(first_node, provider, "--userinfo")
     provider.claims = {"groups": None}
     provider.userinfo = {"groups": ["admins"]}
-    assert "/admin/" in sign_in(first, provider, "alice").arn
+    assert "/admin/" in sign_in(first_node, provider, "alice").arn
     provider.userinfo["sub"] = "bob"
     assert_refused(browser.request(browser.callback_url(login.url(), "alice")), 403, "not about the person")
 
@@ -159,14 +159,14 @@ def test_userinfo_adds_groups_only_for_the_same_subject(
 # -- conclave sign-in check
 
 
-def test_check_prints_the_redirect_url(first: Node) -> None:
-    done = conclave("sign-in", "check", "--data-dir", first.data)
-    assert done.returncode == 0 and done.stdout.endswith(f"{first.endpoint}/v1/callback\n")
+def test_check_prints_the_redirect_url(first_node: Node) -> None:
+    done = conclave("sign-in", "check", "--data-dir", first_node.data)
+    assert done.returncode == 0 and done.stdout.endswith(f"{first_node.endpoint}/v1/callback\n")
     assert re.findall(r"^(\w+) +ok ", done.stdout, re.MULTILINE) == ["discovery", "keys", "settings", "client", "roles"]
 
 
-@pytest.mark.usefixtures("reconfigured")
-def test_check_reports_misconfiguration(first: Node, provider: ScriptedProvider, tmp_path: Any) -> None:
+@pytest.mark.usefixtures("restore_settings")
+def test_check_reports_misconfiguration(first_node: Node, provider: ScriptedProvider, tmp_path: Any) -> None:
     for discovery, words in [
         ({"issuer": f"{provider.url}/"}, "exactly that as --issuer"),
         ({"token_endpoint": f"https://localhost:{provider.server_port}/token"}, "--allow-host"),
@@ -175,12 +175,12 @@ def test_check_reports_misconfiguration(first: Node, provider: ScriptedProvider,
         ({"jwks_uri": f"{provider.url}/none"}, "404"),
     ]:
         provider.discovery = discovery
-        status, checks = check(first)
+        status, checks = check(first_node)
         assert status == 1 and words in checks["discovery", "failed"], checks
     provider.discovery = {"scopes_supported": ["openid", "email"]}
     (tmp_path / "secret").write_text("wrong")
-    enable(first, provider, "--client-secret-file", tmp_path / "secret")
-    status, checks = check(first)
+    enable(first_node, provider, "--client-secret-file", tmp_path / "secret")
+    status, checks = check(first_node)
     assert (
         status == 1
         and "--client-secret-file" in checks["client", "failed"]
@@ -188,35 +188,35 @@ def test_check_reports_misconfiguration(first: Node, provider: ScriptedProvider,
     ), checks
 
 
-@pytest.mark.usefixtures("reconfigured")
+@pytest.mark.usefixtures("restore_settings")
 def test_changing_or_disabling_sign_in_ends_sessions(
-    first: Node, provider: ScriptedProvider, browser: Browser, login: Login
+    first_node: Node, provider: ScriptedProvider, browser: Browser, login: Login
 ) -> None:
     def described() -> dict:
-        return json.loads(browser.request(f"{first.endpoint}/v1/sign-in").body)
+        return json.loads(browser.request(f"{first_node.endpoint}/v1/sign-in").body)
 
-    assert described() == {"enabled": True, "publicUrl": first.endpoint, "provider": provider.host}
-    session = sign_in(first, provider, "alice")
+    assert described() == {"enabled": True, "publicUrl": first_node.endpoint, "provider": provider.host}
+    session = sign_in(first_node, provider, "alice")
     url = browser.callback_url(login.url(), "alice")
-    enable(first, provider, "--client-id", "another", "--force")
+    enable(first_node, provider, "--client-id", "another", "--force")
     assert_refused(browser.request(url), 400, "did not begin here")
-    assert admin_json(first, "sign-in", "sessions")[0]["sessions"] == []
-    admin_json(first, "sign-in", "disable")
+    assert admin_json(first_node, "sign-in", "sessions")[0]["sessions"] == []
+    admin_json(first_node, "sign-in", "disable")
     assert described() == {"enabled": False}
     assert_refused(browser.request(login.url()), 404, "conclave sign-in enable")
     assert error_of(session.renew) == (401, "TOKEN_EXPIRED")
-    assert "conclave sign-in enable" in refusal(conclave("sign-in", "check", "--data-dir", first.data))
+    assert "conclave sign-in enable" in refusal(conclave("sign-in", "check", "--data-dir", first_node.data))
 
 
 # -- This test must run last, because it kills one of the shared cluster's nodes.
 
 
 def test_sign_in_survives_losing_the_leader(
-    cluster: Cluster, first: Node, provider: ScriptedProvider, login: Login
+    cluster: Cluster, first_node: Node, provider: ScriptedProvider, login: Login
 ) -> None:
     leader, others = cluster.leader_and_others()
     serving = [leader]
-    browser = Browser(first, provider, balancer=lambda: serving[0])
+    browser = Browser(first_node, provider, balancer=lambda: serving[0])
     page = browser.role_page(login.url(), "alice")
     leader.kill()
     serving[0] = others[0]

@@ -17,7 +17,7 @@ from support.marks import LONG, long_cases
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.sign_in import Browser, Login, Refused, ScriptedProvider, enable, sign_in
-from support.sign_in_flow import add_person, cluster, create_role, error_of, first, provider, scripted  # noqa: F401
+from support.sign_in_flow import add_person, cluster, create_role, error_of, first_node, provider, shared_provider  # noqa: F401
 
 pytestmark = pytest.mark.about("signin", "explain", "audit")
 
@@ -26,8 +26,8 @@ REVOKED = "UnrecognizedClientException"
 
 
 @pytest.fixture(scope="module")
-def role(cluster, scripted) -> str:
-    return create_role(cluster.nodes[0], scripted)
+def role(cluster, shared_provider) -> str:
+    return create_role(cluster.nodes[0], shared_provider)
 
 
 @pytest.fixture(scope="module")
@@ -36,10 +36,10 @@ def secret_name(cluster) -> str:
 
 
 @pytest.fixture
-def name_claim(first, provider):
+def name_claim(first_node, provider):
     """Sets --name-claim for one test."""
-    yield lambda claim: enable(first, provider, "--name-claim", claim)
-    enable(first, provider)
+    yield lambda claim: enable(first_node, provider, "--name-claim", claim)
+    enable(first_node, provider)
 
 
 def explain(node: Node, name: str, secret: str):
@@ -71,10 +71,10 @@ def assert_found_and_ended(node: Node, provider: ScriptedProvider, role: str, se
     "name", ["sean.o'brien@example.org", *long_cases("jürgen@example.org", "guest_x.com#EXT#@example.org", "Ann Lee")]
 )
 def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(
-    first, provider, role, secret_name, name_claim, name
+    first_node, provider, role, secret_name, name_claim, name
 ):
     name_claim("preferred_username")
-    assert_found_and_ended(first, provider, role, secret_name, name, preferred_username=name)
+    assert_found_and_ended(first_node, provider, role, secret_name, name, preferred_username=name)
 
 
 @pytest.mark.parametrize(
@@ -91,44 +91,44 @@ def test_person_is_found_by_a_name_that_is_invalid_as_a_session_name(
     ],
     ids=["no email_verified", "apostrophe", "unverified", "upn"],
 )
-def test_person_is_found_by_a_name_other_than_the_session_name(first, provider, role, secret_name, name, claims):
-    assert_found_and_ended(first, provider, role, secret_name, name, **claims)
+def test_person_is_found_by_a_name_other_than_the_session_name(first_node, provider, role, secret_name, name, claims):
+    assert_found_and_ended(first_node, provider, role, secret_name, name, **claims)
 
 
-def test_unverified_email_cannot_impersonate_a_colleague(first, provider, role, secret_name, name_claim):
+def test_unverified_email_cannot_impersonate_a_colleague(first_node, provider, role, secret_name, name_claim):
     name_claim("email")
     address = "carol@example.org"
     subs = [add_person(provider, email=address, email_verified=is_verified) for is_verified in (True, False)]
-    carol, other = (sign_in(first, provider, sub, role) for sub in subs)
+    carol, other = (sign_in(first_node, provider, sub, role) for sub in subs)
     assert carol.arn.endswith(f"/{address}") and other.arn != carol.arn
-    guarded = first.client().create_secret(Name=new_name(), SecretString="x")["Name"]
+    guarded = first_node.client().create_secret(Name=new_name(), SecretString="x")["Name"]
     deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
     for key in ("aws:SourceIdentity", f"{provider.host}:email"):
-        first.client().put_resource_policy(
+        first_node.client().put_resource_policy(
             SecretId=guarded, ResourcePolicy=policy({**deny, "Condition": {"StringNotEquals": {key: address}}})
         )
         assert [outcome(login.client().get_secret_value, SecretId=guarded) for login in (carol, other)] == [
             "ok",
             "AccessDeniedException",
         ]
-    assert json.loads(explain(first, address, guarded).stdout)["decision"] == "allowed"
-    assert admin_json(first, "sign-in", "end", address)[0]["ended_sessions"] == 2
+    assert json.loads(explain(first_node, address, guarded).stdout)["decision"] == "allowed"
+    assert admin_json(first_node, "sign-in", "end", address)[0]["ended_sessions"] == 2
 
 
 @LONG
-def test_explain_asks_for_a_subject_if_two_people_have_the_name(first, provider, role, secret_name):
+def test_explain_asks_for_a_subject_if_two_people_have_the_name(first_node, provider, role, secret_name):
     subs = [add_person(provider, name="Kim Park") for _ in range(2)]
     for sub in subs:
-        sign_in(first, provider, sub, role)
-    message = refusal(explain(first, "Kim Park", secret_name))
+        sign_in(first_node, provider, sub, role)
+    message = refusal(explain(first_node, "Kim Park", secret_name))
     assert "2 people" in message and all(sub in message for sub in subs)
-    assert json.loads(explain(first, subs[0], secret_name).stdout)["decision"] == "allowed"
+    assert json.loads(explain(first_node, subs[0], secret_name).stdout)["decision"] == "allowed"
 
 
-def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, role):
+def test_remote_end_revokes_sessions_and_warns_if_none_match(first_node, provider, role):
     address = "gus@example.org"
-    laptop = first.client_environment()
-    login = sign_in(first, provider, add_person(provider, email=address), role)
+    laptop = first_node.client_environment()
+    login = sign_in(first_node, provider, add_person(provider, email=address), role)
     missed = conclave("sign-in", "end", "gus@exmple.org", **laptop)
     assert (
         missed.returncode == 0
@@ -144,7 +144,7 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, ro
         and "Warning" not in done.stderr
     ), done
     assert (outcome(login.client().list_secrets), error_of(login.renew)) == (REVOKED, (401, "TOKEN_EXPIRED"))
-    again = conclave("sign-in", "end", address, "--data-dir", first.data, "--format", "json")
+    again = conclave("sign-in", "end", address, "--data-dir", first_node.data, "--format", "json")
     assert (again.returncode, json.loads(again.stdout)["ended_sessions"]) == (
         0,
         0,
@@ -152,14 +152,14 @@ def test_remote_end_revokes_sessions_and_warns_if_none_match(first, provider, ro
 
 
 @LONG
-def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, provider, role):
-    logins = [sign_in(first, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
-    iam = first.client(service="iam")
+def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first_node, provider, role):
+    logins = [sign_in(first_node, provider, add_person(provider, name="Lee Chen"), role) for _ in range(2)]
+    iam = first_node.client(service="iam")
     user = new_name("user-")
     iam.create_user(UserName=user)
     key = iam.create_access_key(UserName=user)["AccessKey"]
     laptop = {
-        **first.client_environment(),
+        **first_node.client_environment(),
         "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
         "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
     }
@@ -173,17 +173,19 @@ def test_remote_end_needs_permission_and_ends_all_people_with_the_name(first, pr
     assert {outcome(login.client().list_secrets) for login in logins} == {REVOKED}
 
 
-def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first, provider, role):
-    browser = Browser(first, provider)
-    page = browser.role_page(Login(first).url(), add_person(provider, email="hal@example.org"))
-    admin_json(first, "sign-in", "end", "hal@example.org")
+def test_end_by_unverified_email_also_cancels_a_pending_role_choice(first_node, provider, role):
+    browser = Browser(first_node, provider)
+    page = browser.role_page(Login(first_node).url(), add_person(provider, email="hal@example.org"))
+    admin_json(first_node, "sign-in", "end", "hal@example.org")
     with pytest.raises(Refused, match="Sign in again"):
         browser.choose(page, role)
 
 
-def test_explain_shell_quotes_the_email_in_its_suggested_command(first, provider, role):
+def test_explain_shell_quotes_the_email_in_its_suggested_command(first_node, provider, role):
     address = "x`id`$home|y@example.org"
-    sign_in(first, provider, add_person(provider, email=address, email_verified=True), role)
-    done = run_admin(first, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin")
+    sign_in(first_node, provider, add_person(provider, email=address, email_verified=True), role)
+    done = run_admin(
+        first_node, "access", "explain", "--principal", address, "--action", "SignIn", "--resource", "admin"
+    )
     (advice,) = [change for change in json.loads(done.stdout)["changes"] if "conclave sign-in grant" in change]
     assert f"--email {shlex.quote(address)}" in advice and ACCOUNT in advice

@@ -12,7 +12,7 @@ import time
 import pytest
 
 from support.admin import admin_json
-from support.findings import shown
+from support.findings import findings_with_code
 from support.functions import call, policy
 from support.keys import outcome
 from support.marks import LONG
@@ -26,12 +26,12 @@ from support.sign_in_flow import (  # noqa: F401
     check,
     cluster,
     create_role,
-    first,
+    first_node,
     login,
     provider,
-    reconfigured,
+    restore_settings,
     role_page,
-    scripted,
+    shared_provider,
     trust_statement,
     with_query,
 )
@@ -82,42 +82,42 @@ def run_enable(node: Node, provider: ScriptedProvider, *more: object):
 
 
 @pytest.mark.parametrize("count", [9, pytest.param(200, marks=LONG)])
-def test_revoking_one_of_many_grants_keeps_the_others(first, provider, count):
+def test_revoking_one_of_many_grants_keeps_the_others(first_node, provider, count):
     role = new_name("role-")
     addresses = [f"given.family{number}@department.example.org" for number in range(count)]
     for address in addresses:
-        administer(first, "grant", "--email", address, "--role", role)
-    administer(first, "revoke", "--email", addresses[4], "--role", role)
+        administer(first_node, "grant", "--email", address, "--role", role)
+    administer(first_node, "revoke", "--email", addresses[4], "--role", role)
     granted = [
         address
-        for statement in trust_statements(first, role)
+        for statement in trust_statements(first_node, role)
         for address in statement["Condition"]["StringEquals"][f"{provider.host}:email"]
     ]
     assert granted == addresses[:4] + addresses[5:]
-    assert [is_admitted(first, provider, role, addresses[index]) for index in (0, 4, -1)] == [True, False, True]
+    assert [is_admitted(first_node, provider, role, addresses[index]) for index in (0, 4, -1)] == [True, False, True]
 
 
 @LONG
-@pytest.mark.usefixtures("reconfigured")
-def test_requiring_mfa_moves_a_grant_out_of_the_shared_statement(first, provider):
-    enable(first, provider, "--mfa-amr", "otp")
+@pytest.mark.usefixtures("restore_settings")
+def test_requiring_mfa_moves_a_grant_out_of_the_shared_statement(first_node, provider):
+    enable(first_node, provider, "--mfa-amr", "otp")
     role = new_name("role-")
     (ann, bob) = ("ann@shared.example", "bob@shared.example")
     for grantee in [("--email", ann), ("--email", bob), ("--group", bob), ("--email", bob, "--require-mfa")]:
-        administer(first, "grant", *grantee, "--role", role)
-    assert [is_admitted(first, provider, role, address) for address in (ann, bob)] == [True, False]
-    administer(first, "revoke", "--email", bob, "--role", role)
-    assert [json.dumps(statement).count(bob) for statement in trust_statements(first, role)] == [0, 1]
-    assert is_admitted(first, provider, role, ann)
+        administer(first_node, "grant", *grantee, "--role", role)
+    assert [is_admitted(first_node, provider, role, address) for address in (ann, bob)] == [True, False]
+    administer(first_node, "revoke", "--email", bob, "--role", role)
+    assert [json.dumps(statement).count(bob) for statement in trust_statements(first_node, role)] == [0, 1]
+    assert is_admitted(first_node, provider, role, ann)
 
 
 # -- Claims, keys and cookies
 
 
 @LONG
-@pytest.mark.usefixtures("reconfigured")
-def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, provider):
-    enable(first, provider, "--userinfo")
+@pytest.mark.usefixtures("restore_settings")
+def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first_node, provider):
+    enable(first_node, provider, "--userinfo")
     groups = [f"acme/{number:041}" for number in range(250)]
     developer = "https://gitlab.org/claims/groups/developer"
     provider.userinfo = {
@@ -126,18 +126,18 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
         developer: groups[:-2],
         "projects": groups + groups[:50],
     }
-    role = create_role(first, provider)
+    role = create_role(first_node, provider)
     sub = add_person(provider)
     # The largest claim is kept, because a trust policy refers to it.
     condition = {
         "Bool": {"conclave:SignIn": "true"},
         "ForAnyValue:StringEquals": {f"{provider.host}:projects": groups[0]},
     }
-    first.client(service="iam").update_assume_role_policy(
+    first_node.client(service="iam").update_assume_role_policy(
         RoleName=role.rsplit("/", 1)[1], PolicyDocument=policy(trust_statement(provider, condition))
     )
-    client = sign_in(first, provider, sub, role).client()
-    secret = first.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
+    client = sign_in(first_node, provider, sub, role).client()
+    secret = first_node.client().create_secret(Name=new_name(), SecretString="x")["ARN"]
     for claim, value, expected in [
         ("groups", "other", "ok"),
         ("projects", "other", "ok"),
@@ -147,19 +147,19 @@ def test_large_unused_claims_are_omitted_and_a_deny_on_one_still_holds(first, pr
     ]:
         deny = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
         deny["Condition"] = {"ForAnyValue:StringEquals": {f"{provider.host}:{claim}": value}}
-        first.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
+        first_node.client().put_resource_policy(SecretId=secret, ResourcePolicy=policy(deny))
         assert outcome(client.get_secret_value, SecretId=secret) == expected, (claim, value)
 
 
-def test_sign_in_works_with_large_cookies_from_sibling_hosts(first, browser, login):
+def test_sign_in_works_with_large_cookies_from_sibling_hosts(first_node, browser, login):
     browser.cookies.update({f"sibling{number}": "v" * 4000 for number in range(6)})
-    assert browser.open(f"{first.endpoint}/console").status == 200
+    assert browser.open(f"{first_node.endpoint}/console").status == 200
     assert login.redeem(
         login.code_of(browser.choose(browser.role_page(login.url(), "alice"), "payments"))
     ).arn.endswith("/alice@example.org")
 
 
-@pytest.mark.usefixtures("reconfigured")
+@pytest.mark.usefixtures("restore_settings")
 @pytest.mark.parametrize(
     "claim, claims",
     [
@@ -175,17 +175,17 @@ def test_sign_in_works_with_large_cookies_from_sibling_hosts(first, browser, log
         ),
     ],
 )
-def test_groups_are_read_from_nested_and_object_claims(first, provider, claim, claims):
-    enable(first, provider, "--groups-claim", claim)
-    assert PAYMENTS in role_page(first, provider, add_person(provider, **claims)).roles
+def test_groups_are_read_from_nested_and_object_claims(first_node, provider, claim, claims):
+    enable(first_node, provider, "--groups-claim", claim)
+    assert PAYMENTS in role_page(first_node, provider, add_person(provider, **claims)).roles
 
 
-def test_token_timestamps_may_be_fractional(first, provider):
+def test_token_timestamps_may_be_fractional(first_node, provider):
     now = int(time.time())
     provider.claims = {"iat": now - 0.25, "nbf": now - 0.25, "exp": now + 600.5}
-    assert PAYMENTS in role_page(first, provider, "alice").roles
+    assert PAYMENTS in role_page(first_node, provider, "alice").roles
     provider.claims = {"exp": "soon"}
-    assert "iat, exp or nbf" in role_page(first, provider, "alice").text
+    assert "iat, exp or nbf" in role_page(first_node, provider, "alice").text
 
 
 class KeyWithoutID(SigningKey):
@@ -194,12 +194,12 @@ class KeyWithoutID(SigningKey):
 
 
 @LONG
-@pytest.mark.usefixtures("reconfigured")
-def test_single_signing_key_needs_no_kid(first, provider):
+@pytest.mark.usefixtures("restore_settings")
+def test_single_signing_key_needs_no_kid(first_node, provider):
     provider.signer = KeyWithoutID()
     provider.faults["/keys"] = lambda: json_reply({"keys": [provider.signer.jwk]})
-    assert check(first)[0] == 0
-    assert PAYMENTS in role_page(first, provider, "alice").roles
+    assert check(first_node)[0] == 0
+    assert PAYMENTS in role_page(first_node, provider, "alice").roles
 
 
 @pytest.mark.parametrize(
@@ -207,31 +207,33 @@ def test_single_signing_key_needs_no_kid(first, provider):
     [{"registered_method": "client_secret_post"}, {"decodes_basic": False}],
     ids=["post", "Basic not decoded"],
 )
-def test_client_authentication_adapts_to_the_provider(first, provider, behaviour):
+def test_client_authentication_adapts_to_the_provider(first_node, provider, behaviour):
     if "registered_method" in behaviour:
         provider.discovery = {"token_endpoint_auth_methods_supported": ["client_secret_basic", "client_secret_post"]}
     vars(provider).update(behaviour)
-    assert check(first)[0] == 0
-    assert PAYMENTS in role_page(first, provider, "alice").roles
+    assert check(first_node)[0] == 0
+    assert PAYMENTS in role_page(first_node, provider, "alice").roles
     calls = provider.calls["/token"]
-    assert PAYMENTS in role_page(first, provider, "alice").roles
+    assert PAYMENTS in role_page(first_node, provider, "alice").roles
     assert provider.calls["/token"] == calls + 1, "the node remembers the method"
 
 
 # -- Diagnosis
 
 
-def test_a_refused_person_sees_their_groups(first, provider):
+def test_a_refused_person_sees_their_groups(first_node, provider):
     provider.add_person("refused", groups=["/pay", "<b>ops</b>"])
-    assert_refused(role_page(first, provider, "refused"), 403, "'/pay', '<b>ops</b>'")
+    assert_refused(role_page(first_node, provider, "refused"), 403, "'/pay', '<b>ops</b>'")
     provider.add_person("refused")
-    assert_refused(role_page(first, provider, "refused"), 403, "--userinfo")
+    assert_refused(role_page(first_node, provider, "refused"), 403, "--userinfo")
 
 
 @LONG
-@pytest.mark.usefixtures("reconfigured")
-def test_enable_warns_if_the_scopes_lack_email(first, provider):
-    without, complete = (run_enable(first, provider, "--scope", "groups", *more) for more in ((), ("--scope", "email")))
+@pytest.mark.usefixtures("restore_settings")
+def test_enable_warns_if_the_scopes_lack_email(first_node, provider):
+    without, complete = (
+        run_enable(first_node, provider, "--scope", "groups", *more) for more in ((), ("--scope", "email"))
+    )
     assert without.returncode == 0 and "Without --scope email" in without.stderr
     assert (complete.returncode, complete.stderr) == (0, "")
 
@@ -249,38 +251,38 @@ def test_invalid_grant_is_logged_with_its_error_codes(make_node, provider):
     assert "private text" not in node.log.read_text()
 
 
-def test_failing_sign_ins_are_a_finding_until_one_succeeds(first, provider, browser):
-    assert role_page(first, provider, "alice").roles
+def test_failing_sign_ins_are_a_finding_until_one_succeeds(first_node, provider, browser):
+    assert role_page(first_node, provider, "alice").roles
     for _ in range(3):
         assert (
-            browser.request(with_query(browser.callback_url(Login(first).url(), "alice"), code="invented")).status
+            browser.request(with_query(browser.callback_url(Login(first_node).url(), "alice"), code="invented")).status
             == 400
         )
-    assert not shown(first, "sign-in-failing"), "a stranger must not be able to cause the finding"
+    assert not findings_with_code(first_node, "sign-in-failing"), "a stranger must not be able to cause the finding"
     provider.faults["/token"] = lambda: json_reply({"error": "invalid_client"}, 401)
     for _ in range(3):
-        assert "client id or secret" in role_page(first, provider, "alice").text
-    (finding,) = wait_for(lambda: shown(first, "sign-in-failing"), 15, "the finding", every=0.3)
+        assert "client id or secret" in role_page(first_node, provider, "alice").text
+    (finding,) = wait_for(lambda: findings_with_code(first_node, "sign-in-failing"), 15, "the finding", every=0.3)
     assert (
         finding["severity"] == "warning"
         and "invalid_client" in finding["text"]
         and "conclave sign-in check" in finding["advice"]
     )
-    provider.behave()
-    assert role_page(first, provider, "alice").roles
-    wait_for(lambda: not shown(first, "sign-in-failing"), 15, "the finding to end", every=0.3)
+    provider.reset()
+    assert role_page(first_node, provider, "alice").roles
+    wait_for(lambda: not findings_with_code(first_node, "sign-in-failing"), 15, "the finding to end", every=0.3)
 
 
-@pytest.mark.usefixtures("reconfigured")
-def test_enable_tests_a_new_client_id_before_it_ends_sessions(first, provider, monkeypatch):
-    session = sign_in(first, provider, "alice")
-    message = refusal(run_enable(first, provider, "--client-id", "mistyped"))
+@pytest.mark.usefixtures("restore_settings")
+def test_enable_tests_a_new_client_id_before_it_ends_sessions(first_node, provider, monkeypatch):
+    session = sign_in(first_node, provider, "alice")
+    message = refusal(run_enable(first_node, provider, "--client-id", "mistyped"))
     assert "sessions are kept" in message and "--force" in message and provider.client_secret not in message
     assert (
-        call(first, "DescribeSignIn")["settings"]["client_id"] == provider.client_id
+        call(first_node, "DescribeSignIn")["settings"]["client_id"] == provider.client_id
         and session.renew().answer["accessToken"]
     )
     with monkeypatch.context() as patch:
         patch.setattr(provider, "client_id", "renamed")
-        enable(first, provider)
-        assert admin_json(first, "sign-in", "sessions")[0]["sessions"] == []
+        enable(first_node, provider)
+        assert admin_json(first_node, "sign-in", "sessions")[0]["sessions"] == []

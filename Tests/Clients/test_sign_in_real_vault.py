@@ -13,7 +13,7 @@ import pytest
 
 from support import audit
 from support.admin import admin_json
-from support.company import certify
+from support.company import create_certificate
 from support.functions import policy
 from support.keys import outcome
 from support.node import Node, new_name
@@ -21,7 +21,7 @@ from support.operator import conclave
 from support.sign_in import Browser, Login, enable
 from support.sign_in_flow import check, error_of, grant
 from support.waiting import wait_for
-from test_import_real_vault import Server
+from test_import_real_vault import VaultServer
 
 pytestmark = [pytest.mark.about("signin"), pytest.mark.real]
 
@@ -33,17 +33,17 @@ SCOPES = {
 
 
 @pytest.fixture
-def vault(tmp_path: Path) -> Iterator[Server]:
+def vault(tmp_path: Path) -> Iterator[VaultServer]:
     with ExitStack() as stack:
-        server = Server(tmp_path / "vault", certify(tmp_path, "root"), stack)
+        server = VaultServer(tmp_path / "vault", create_certificate(tmp_path, "root"), stack)
         keys = server.call("sys/init", {"secret_shares": 1, "secret_threshold": 1})
         server.token = keys["root_token"]
         server.call("sys/unseal", {"key": keys["keys"][0]})
-        wait_for(lambda: server.ask("GET", "/v1/sys/health")[0] == 200, 120, "an active node", every=0.2)
+        wait_for(lambda: server.request("GET", "/v1/sys/health")[0] == 200, 120, "an active node", every=0.2)
         yield server
 
 
-def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNamespace:
+def register_client(vault: VaultServer, node: Node, secret_file: Path) -> SimpleNamespace:
     """Registers Conclave as a client, and returns the provider attributes that `enable` and `Browser` need."""
     for name, template in SCOPES.items():
         vault.call(f"identity/oidc/scope/{name}", {"template": template})
@@ -63,7 +63,7 @@ def register_client(vault: Server, node: Node, secret_file: Path) -> SimpleNames
     )
 
 
-def add_person(vault: Server, name: str) -> tuple[str, str]:
+def add_person(vault: VaultServer, name: str) -> tuple[str, str]:
     """Creates a Vault user, and returns their entity ID and Vault token."""
     vault.call(f"auth/userpass/users/{name}", {"password": "password"})
     login = vault.call(f"auth/userpass/login/{name}", {"password": "password"})["auth"]
@@ -71,7 +71,7 @@ def add_person(vault: Server, name: str) -> tuple[str, str]:
     return login["entity_id"], login["client_token"]
 
 
-def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) -> Login:
+def sign_in(vault: VaultServer, node: Node, provider: SimpleNamespace, token: str) -> Login:
     """Signs in through the API behind Vault's authorization page, because conda-forge's build of Vault has no
     web UI.
     """
@@ -79,14 +79,14 @@ def sign_in(vault: Server, node: Node, provider: SimpleNamespace, token: str) ->
     login = Login(node)
     target = urlsplit(browser.request(login.url()).location)
     assert target.netloc == provider.host
-    status, body, _ = vault.ask("GET", f"/v1/{PROVIDER}/authorize?{target.query}", **{"X-Vault-Token": token})
+    status, body, _ = vault.request("GET", f"/v1/{PROVIDER}/authorize?{target.query}", **{"X-Vault-Token": token})
     assert status == 200, body
     page = browser.request(f"{node.endpoint}/v1/callback?{urlencode(json.loads(body))}")
     assert page.status == 200, page.text
     return login.redeem(login.code_of(browser.choose(page, "payments")))
 
 
-def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: Server, make_node, tmp_path: Path) -> None:
+def test_sign_in_group_deny_and_end_by_email_work_with_vault(vault: VaultServer, make_node, tmp_path: Path) -> None:
     node = make_node(options=audit.AUDITED).start()
     provider = register_client(vault, node, tmp_path / "client-secret")
     vault.call("sys/auth/userpass", {"type": "userpass"})

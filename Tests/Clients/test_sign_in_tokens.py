@@ -36,12 +36,12 @@ from support.sign_in_flow import (  # noqa: F401
     cluster,
     code,
     error_of,
-    first,
+    first_node,
     grant,
     last_index,
     login,
     provider,
-    scripted,
+    shared_provider,
     with_query,
 )
 from support.waiting import wait_for
@@ -79,15 +79,15 @@ def test_a_code_needs_its_verifier_and_works_once(cluster: Cluster, login: Login
     assert error_of(login.renew, refreshToken=code) == (401, "TOKEN_EXPIRED")
 
 
-def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first: Node, login: Login, code: str) -> None:
-    url = f"{first.endpoint}/v1/token"
-    thief = Login(first)
+def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first_node: Node, login: Login, code: str) -> None:
+    url = f"{first_node.endpoint}/v1/token"
+    thief = Login(first_node)
     proofs = [
         "",
         "a.b.c",
         login.proof(url, htm="GET"),
         login.proof("https://other.invalid/v1/token"),
-        login.proof(f"{first.endpoint}/v1/revoke"),
+        login.proof(f"{first_node.endpoint}/v1/revoke"),
         login.proof(url, iat=int(time.time()) - 600),
         login.proof(url, iat=2**63 - 1),
         login.proof(url, jti=None),
@@ -104,15 +104,18 @@ def test_a_renewal_needs_a_fresh_proof_of_the_same_key(first: Node, login: Login
     assert login.renew().client("sts").get_caller_identity()
 
 
-def test_another_server_cannot_replay_a_renewal(first: Node, login: Login, code: str) -> None:
+def test_another_server_cannot_replay_a_renewal(first_node: Node, login: Login, code: str) -> None:
     members = {
         "clientId": SAME_DEVICE,
         "grantType": "refresh_token",
         "refreshToken": login.redeem(code).answer["refreshToken"],
     }
-    for host, status in [("other.invalid", 400), (f"localhost:{first.port}", 200)]:
+    for host, status in [("other.invalid", 400), (f"localhost:{first_node.port}", 200)]:
         headers = {"Host": host, "DPoP": login.proof(f"https://{host}/v1/token")}
-        assert send(f"{first.endpoint}/v1/token", first.tls_context(), json.dumps(members), headers).status == status
+        assert (
+            send(f"{first_node.endpoint}/v1/token", first_node.tls_context(), json.dumps(members), headers).status
+            == status
+        )
 
 
 def test_role_page_can_be_redeemed_only_once(browser: Browser, login: Login) -> None:
@@ -165,11 +168,11 @@ def test_code_role_page_state_and_session_all_expire(make_node: Any, provider: S
 
 @LONG
 def test_failed_sign_ins_store_nothing_and_block_nobody(
-    cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser
+    cluster: Cluster, first_node: Node, provider: ScriptedProvider, browser: Browser
 ) -> None:
-    assert browser.role_page(Login(first).url(), "alice").roles
-    attacker = Browser(first, provider, source=browser.source)
-    url = with_query(attacker.callback_url(Login(first).url(), "nobody"), code="invented")
+    assert browser.role_page(Login(first_node).url(), "alice").roles
+    attacker = Browser(first_node, provider, source=browser.source)
+    url = with_query(attacker.callback_url(Login(first_node).url(), "nobody"), code="invented")
     calls = sum(provider.calls.values())
     began = time.monotonic()
     index = last_index(cluster)
@@ -180,38 +183,42 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(
     assert last_index(cluster) - index <= 3 + 3 * seconds
 
     # Neither a new browser at another address nor a known browser at the attacker's address is throttled.
-    for other in [Browser(first, provider, source=next(ADDRESSES)), browser]:
+    for other in [Browser(first_node, provider, source=next(ADDRESSES)), browser]:
         for _ in range(12):
             attacker.request(url)
-            assert other.role_page(Login(first).url(), "alice").roles
-    assert audit.metrics(first)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(429)
+            assert other.role_page(Login(first_node).url(), "alice").roles
+    assert audit.metrics(first_node)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(
+        429
+    )
 
 
 def test_sign_ins_and_refusals_are_audited_without_tokens(
-    cluster: Cluster, first: Node, provider: ScriptedProvider, browser: Browser
+    cluster: Cluster, first_node: Node, provider: ScriptedProvider, browser: Browser
 ) -> None:
     name = new_name("p-")[:20]
-    login = Login(first)
+    login = Login(first_node)
     provider.add_person(name, groups=["payments"])
     code = login.code_of(browser.choose(browser.role_page(login.url(), name)))
     error_of(login.redeem, code, codeVerifier="v" * 43)
     login.redeem(code).renew()
     login.key = SigningKey()
     error_of(login.renew)
-    browser.request(f"{first.endpoint}/v1/callback?code={code}&state={code}")
+    browser.request(f"{first_node.endpoint}/v1/callback?code={code}&state={code}")
 
     def recorded() -> list:
-        return [(record["eventName"], record.get("errorCode")) for record in audit.records(first, "--principal", name)]
+        return [
+            (record["eventName"], record.get("errorCode")) for record in audit.records(first_node, "--principal", name)
+        ]
 
     expected = [("SignIn", "AccessDenied"), ("SignIn", None), ("RenewSignIn", None), ("RenewSignIn", "AccessDenied")]
     wait_for(lambda: recorded() == expected, 30, "the person's records", every=0.3)
     wait_for(
-        lambda: "signin:wrong_state" in json.dumps(audit.records(first, "--action", "UnidentifiedRequests")),
+        lambda: "signin:wrong_state" in json.dumps(audit.records(first_node, "--action", "UnidentifiedRequests")),
         30,
         "the count",
         every=0.3,
     )
-    kept = json.dumps(audit.records(first)) + "".join(node.log.read_text() for node in cluster.nodes)
+    kept = json.dumps(audit.records(first_node)) + "".join(node.log.read_text() for node in cluster.nodes)
     secrets = [
         code,
         login.verifier,

@@ -23,7 +23,7 @@ from support import findings
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
-from support.findings import WATCHED, follow, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, run_advice, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
@@ -33,7 +33,7 @@ from support.parameters import User, statement
 from support.relay import relay
 from support.seals import operator, stdout_of, wait_until
 from support.waiting import wait_for
-from test_wrong_clock import jump, launch
+from test_wrong_clock import jump_clock, start_with_fake_clock
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -52,7 +52,7 @@ def cluster(tmp_path_factory):
 
 
 @pytest.fixture(scope="module", autouse=IS_LONG)
-def stranded(tmp_path_factory):
+def unreachable_node(tmp_path_factory):
     """Yields a node that has joined a separate cluster whose leader cannot reach it, that cluster, and a list.
 
     The link to the node is cut while the list is non-empty. The finding's grace period elapses while other tests run.
@@ -65,7 +65,11 @@ def stranded(tmp_path_factory):
         try:
             node.options += ["--peer-advertise", f"127.0.0.1:{advertised}"]
             options = ["--join", other.start(1).nodes[0].peer_address]
-            node.start(wait=False, options=options, environment={"CONCLAVE_JOIN_TOKEN": other.ask(other.program.token)})
+            node.start(
+                wait=False,
+                options=options,
+                environment={"CONCLAVE_JOIN_TOKEN": other.run_on_any_node(other.program.token)},
+            )
             yield node, other, cuts
         finally:
             node.end()
@@ -96,7 +100,9 @@ def test_new_cluster_under_load_shows_no_warning(cluster):
             load.goes_on()
     finally:
         load.end()
-    assert [line for node in cluster.nodes for line in findings.logged(node) if line["severity"] != "advice"] == []
+    assert [
+        line for node in cluster.nodes for line in findings.finding_log_lines(node) if line["severity"] != "advice"
+    ] == []
     shown = conclave("status", "--data-dir", cluster.nodes[0].data)
     assert shown.returncode == 0 and re.match(
         r"Cluster \S+, region \S+: 3 of 3 nodes answer, node \d leads\. Nothing is wrong\.\n", shown.stdout
@@ -127,8 +133,8 @@ def test_missing_node_and_usage_error_have_distinct_exit_statuses(tmp_path):
 
 
 @LONG
-def test_node_that_cannot_catch_up_gets_a_warning(stranded):
-    node, _, cuts = stranded
+def test_node_that_cannot_catch_up_gets_a_warning(unreachable_node):
+    node, _, cuts = unreachable_node
     wait_for((node.data / "ops-address").exists, 30, "the node to have joined")
     assert wait_for_finding(node, "node-starting", "node 2")["severity"] == "warning"
     cuts.clear()
@@ -136,8 +142,8 @@ def test_node_that_cannot_catch_up_gets_a_warning(stranded):
 
 
 @LONG
-def test_unreachable_node_reports_lag_and_no_leader(stranded):
-    node, other, cuts = stranded
+def test_unreachable_node_reports_lag_and_no_leader(unreachable_node):
+    node, other, cuts = unreachable_node
     cuts.clear()
     first = other.nodes[0]
     third = other.join()
@@ -187,7 +193,7 @@ def test_remote_caller_sees_a_down_node_only_with_permission_to_view_nodes(clust
 
     down.kill()
     try:
-        wait_for(lambda: findings.shown(leader, "node-unreachable"), 30, "the finding")
+        wait_for(lambda: findings.findings_with_code(leader, "node-unreachable"), 30, "the finding")
         reported = (1, [("node-unreachable", subject)])
         assert [status({}), *(status(caller.variables) for caller in callers)] == [
             reported,
@@ -207,7 +213,7 @@ def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     for node in cluster.nodes:
         wait_until(node, "closed")
     (alone,) = findings.warnings(first)
-    follow(alone)
+    run_advice(alone)
     first.wait_until_serving()
 
     assert wait_for_finding(first, "no-majority")["severity"] == "critical"
@@ -223,7 +229,7 @@ def test_sealed_nodes_cause_a_no_majority_finding(cluster):
     ]
     wait_for_finding(others[0], "node-sealed", "this node")
     for node, finding in zip(others, sealed):
-        follow(finding, node)
+        run_advice(finding, node)
         node.wait_until_serving()
     wait_for_no_finding(first, "no-majority")
     wait_for_no_finding(first, "node-sealed")
@@ -243,7 +249,7 @@ def test_down_node_blocks_key_and_ca_rotation(cluster):
 
     unreachable = wait_for_finding(leader, "node-unreachable", subject)
     assert set(unreachable) == {"code", "severity", "subject", "since", "text", "advice"}
-    assert findings.shown(leaving, "node-unreachable")[0]["since"] == unreachable["since"]
+    assert findings.findings_with_code(leaving, "node-unreachable")[0]["since"] == unreachable["since"]
     assert (
         timedelta()
         < datetime.now(timezone.utc) - datetime.fromisoformat(unreachable["since"].replace("Z", "+00:00"))
@@ -259,10 +265,10 @@ def test_down_node_blocks_key_and_ca_rotation(cluster):
     down.start(same_port=True)
     for code in ["node-unreachable", *stuck]:
         wait_for_no_finding(leader, code)
-    follow(wait_for_finding(leader, "authority-rotation-unfinished"))
+    run_advice(wait_for_finding(leader, "authority-rotation-unfinished"))
     wait_for_no_finding(leader, "authority-rotation-unfinished")
     cluster.remove(leaving)
-    assert "conclave cluster token create" in follow(wait_for_finding(leader, "no-spare-node"))
+    assert "conclave cluster token create" in run_advice(wait_for_finding(leader, "no-spare-node"))
     cluster.join()
     wait_for_no_finding(leader, "no-spare-node")
 
@@ -274,14 +280,14 @@ def test_node_extends_its_certificate_if_a_full_disk_prevents_renewal(tmp_path):
         node = Node(tmp_path, data=disk / "data", options=WATCHED, log_level="info")
         node.init()
         try:
-            launch(node)
+            start_with_fake_clock(node)
             space = os.statvfs(disk)
             with open(disk / "ballast", "wb") as ballast:
                 os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize - (240 << 20))
             assert wait_for_finding(node, "disk-low", "node 1")["severity"] == "critical"
-            jump(node, 28)
+            jump_clock(node, 28)
             wait_for(lambda: "the node certificate is extended" in node.log.read_text(), 30, "the extension")
-            assert not findings.shown(node, "node-certificate-expiring")
+            assert not findings.findings_with_code(node, "node-certificate-expiring")
             (disk / "ballast").unlink()
             wait_for_no_finding(node, "disk-low")
             wait_for(lambda: "the node certificate is renewed" in node.log.read_text(), 30, "the renewal")

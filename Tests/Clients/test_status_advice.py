@@ -13,8 +13,8 @@ from types import SimpleNamespace
 import pytest
 
 from support import findings
-from support.identities import as_somebody, document
-from support.keys import neighbour
+from support.identities import client_with_credentials, document
+from support.keys import new_account_root
 from support.marks import LONG
 from support.node import ACCOUNT, Node
 from support.operator import conclave
@@ -36,7 +36,7 @@ def expiry_policies(days: int) -> str:
 
 
 @pytest.fixture(scope="module")
-def world(tmp_path_factory):
+def deployment(tmp_path_factory):
     """Sets up the role `deploy` and PARAMETER in both the cluster's account and a tenant; only the tenant's cause
     findings.
 
@@ -45,7 +45,7 @@ def world(tmp_path_factory):
     node = Node(tmp_path_factory.mktemp("advice"), options=["--short-schedules", "true"])
     try:
         node.init()
-        tenant = neighbour(node.start())
+        tenant = new_account_root(node.start())
         assert conclave("cluster", "account", "set", ACCOUNT, "--data-dir", node.data).returncode == 0
         ssm = node.client(service="ssm")
         for index, name in enumerate([*(f"other/{number}" for number in range(25)), "pay/cert"]):
@@ -54,7 +54,7 @@ def world(tmp_path_factory):
             )
         put(ssm, PARAMETER, Value="old")
         put(
-            as_somebody(node, tenant.credentials, "ssm"),
+            client_with_credentials(node, tenant.credentials, "ssm"),
             PARAMETER,
             Value="old",
             Tier="Advanced",
@@ -62,7 +62,7 @@ def world(tmp_path_factory):
         )
         for iam, trusted in (
             (node.client(service="iam"), ACCOUNT),
-            (as_somebody(node, tenant.credentials, "iam"), "*"),
+            (client_with_credentials(node, tenant.credentials, "iam"), "*"),
         ):
             iam.create_role(
                 RoleName="deploy", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": trusted})
@@ -88,30 +88,34 @@ def remote_status(node: Node, **variables: str) -> tuple[int, list[dict]]:
     return done.returncode, json.loads(done.stdout)["findings"]
 
 
-def test_advice_includes_the_account_and_endpoint(world):
-    remote = {finding["code"]: finding for finding in remote_status(world.node)[1]}
+def test_advice_includes_the_account_and_endpoint(deployment):
+    remote = {finding["code"]: finding for finding in remote_status(deployment.node)[1]}
     for code in ADVISED:
-        advice = world.local[code]["advice"]
-        assert advice.startswith(f"With a key of account {world.account}: aws ") and remote[code]["advice"] == advice
-        assert advice.count("aws ") == advice.count(f" --endpoint-url {world.node.endpoint}") == 2
+        advice = deployment.local[code]["advice"]
+        assert (
+            advice.startswith(f"With a key of account {deployment.account}: aws ") and remote[code]["advice"] == advice
+        )
+        assert advice.count("aws ") == advice.count(f" --endpoint-url {deployment.node.endpoint}") == 2
 
 
 @LONG
 @pytest.mark.parametrize("code", ADVISED)
-def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
-    node = world.node
-    tenant = world.tenant.credentials
-    advice = world.local[code]["advice"]
+def test_pasted_advice_changes_only_its_own_account(deployment, code, tmp_path):
+    node = deployment.node
+    tenant = deployment.tenant.credentials
+    advice = deployment.local[code]["advice"]
     # Checked before anything runs: a command without the endpoint could call AWS.
     assert advice.count("aws ") == advice.count(f" --endpoint-url {node.endpoint}") > 0
-    (tmp_path / "FILE").write_text(document("sts:AssumeRole", Principal={"AWS": world.account}))
+    (tmp_path / "FILE").write_text(document("sts:AssumeRole", Principal={"AWS": deployment.account}))
     (tmp_path / "POLICIES").write_text("[{}]")
     root = {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key}
 
     def state(key: dict) -> object:
         if code == "role-open":
-            return as_somebody(node, key, "iam").get_role(RoleName="deploy")["Role"]["AssumeRolePolicyDocument"]
-        return get(as_somebody(node, key, "ssm"), PARAMETER)["Value"]
+            return client_with_credentials(node, key, "iam").get_role(RoleName="deploy")["Role"][
+                "AssumeRolePolicyDocument"
+            ]
+        return get(client_with_credentials(node, key, "ssm"), PARAMETER)["Value"]
 
     def paste(key: dict) -> subprocess.CompletedProcess:
         environment = node.client_environment() | {
@@ -132,15 +136,15 @@ def test_pasted_advice_changes_only_its_own_account(world, code, tmp_path):
     done = paste(tenant)
     assert done.returncode == 0, done.stderr
     assert state(root) == before[0] and state(tenant) != before[1]
-    wait_for(lambda: not findings.shown(node, code), findings.SECONDS, "the finding to end", every=0.3)
+    wait_for(lambda: not findings.findings_with_code(node, code), findings.SECONDS, "the finding to end", every=0.3)
 
 
 @pytest.mark.parametrize(
     ("pattern", "names", "rest"),
     [("pay/*", ["pay/cert"], None), ("none/*", [], None), ("other/*", [f"other/{number}" for number in range(20)], 5)],
 )
-def test_findings_are_filtered_by_permission_before_truncation(world, pattern, names, rest):
-    node = world.node
+def test_findings_are_filtered_by_permission_before_truncation(deployment, pattern, names, rest):
+    node = deployment.node
     who = User(
         node,
         statement("Allow", "conclave:GetStatus"),
@@ -149,8 +153,8 @@ def test_findings_are_filtered_by_permission_before_truncation(world, pattern, n
     assert expired_secrets(node, who) == (names, rest)
 
 
-def test_count_of_omitted_findings_excludes_denied_secrets(world):
-    node = world.node
+def test_count_of_omitted_findings_excludes_denied_secrets(deployment):
+    node = deployment.node
     who = User(
         node,
         statement("Allow", "conclave:GetStatus secretsmanager:DescribeSecret"),

@@ -91,8 +91,8 @@ def conclave(node: Node, tmp_path: Path) -> Run:
 
 
 @pytest.fixture
-def make(sm: Any) -> Callable[[Any], str]:
-    """Returns `make(value)`, which creates a secret and returns its name."""
+def make_secret(sm: Any) -> Callable[[Any], str]:
+    """Returns `make_secret(value)`, which creates a secret and returns its name."""
 
     def make(value: Any) -> str:
         member = (
@@ -105,7 +105,7 @@ def make(sm: Any) -> Callable[[Any], str]:
     return make
 
 
-def fill(text: str, name: str) -> bytes:
+def fill_template(text: str, name: str) -> bytes:
     return text.replace("NAME", name).encode()
 
 
@@ -117,38 +117,38 @@ def wait_for_text(path: Path, text: str) -> None:
 
 
 @pytest.fixture
-def filtered(conclave: Run, make: Callable) -> Callable[[str, list[str]], list[str]]:
-    """Returns `filtered(filters, values)`, which renders a placeholder with those filters for each value."""
+def apply_filters(conclave: Run, make_secret: Callable) -> Callable[[str, list[str]], list[str]]:
+    """Returns `apply_filters(filters, values)`, which renders a placeholder with those filters for each value."""
 
     def filtered(filters: str, values: list[str]) -> list[str]:
-        name = make({str(place): value for place, value in enumerate(values)})
+        name = make_secret({str(place): value for place, value in enumerate(values)})
         template = "<next>".join(f"{{{{secret:{name}#{place}{filters}}}}}" for place in range(len(values)))
         return conclave("render", "-", input=template.encode()).stdout.decode().split("<next>")
 
     return filtered
 
 
-def test_unfiltered_values_are_unchanged_even_if_they_look_like_placeholders(filtered):
-    assert filtered("", TRICKY_VALUES) == TRICKY_VALUES
+def test_unfiltered_values_are_unchanged_even_if_they_look_like_placeholders(apply_filters):
+    assert apply_filters("", TRICKY_VALUES) == TRICKY_VALUES
 
 
-def test_json_filter_round_trips(filtered):
+def test_json_filter_round_trips(apply_filters):
     values = [*TRICKY_VALUES, "a\0b"]
-    assert json.loads(f"[{','.join(filtered('|json', values))}]") == values
+    assert json.loads(f"[{','.join(apply_filters('|json', values))}]") == values
 
 
 @pytest.mark.parametrize(
     "loader", [yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)], ids=["python", "libyaml"]
 )
-def test_yaml_filter_round_trips(filtered, loader):
+def test_yaml_filter_round_trips(apply_filters, loader):
     values = [*TRICKY_VALUES, "a\0b"]
-    text = "".join(f"- block: {one} # comment\n  flow: [{one}, x]\n" for one in filtered("|yaml", values))
+    text = "".join(f"- block: {one} # comment\n  flow: [{one}, x]\n" for one in apply_filters("|yaml", values))
     assert yaml.load(text.encode(), loader) == [{"block": value, "flow": [value, "x"]} for value in values]
 
 
-def test_url_filter_round_trips(filtered):
+def test_url_filter_round_trips(apply_filters):
     values = [*TRICKY_VALUES, "a\0b"]
-    for value, one in zip(values, filtered("|url", values), strict=True):
+    for value, one in zip(values, apply_filters("|url", values), strict=True):
         url = urlsplit(f"postgres://app:{one}@db:5432/{one}?password={one}&ssl=1")
         assert (url.username, unquote(url.password), url.hostname, url.port, unquote(url.path)) == (
             "app",
@@ -161,25 +161,27 @@ def test_url_filter_round_trips(filtered):
 
 
 @pytest.mark.parametrize("shell", ["bash", "sh"])
-def test_shell_filter_round_trips(filtered, shell, tmp_path):
-    script = "".join(f"value={one}\nprintf '%s\\0' \"$value\" {one}\n" for one in filtered("|shell", TRICKY_VALUES))
+def test_shell_filter_round_trips(apply_filters, shell, tmp_path):
+    script = "".join(
+        f"value={one}\nprintf '%s\\0' \"$value\" {one}\n" for one in apply_filters("|shell", TRICKY_VALUES)
+    )
     printed = subprocess.run([shell], input=script.encode(), cwd=tmp_path, capture_output=True, check=True).stdout
     assert printed.decode().split("\0")[:-1] == [value for value in TRICKY_VALUES for _ in range(2)]
 
 
-def test_base64_and_chained_filters_round_trip(filtered):
+def test_base64_and_chained_filters_round_trip(apply_filters):
     assert [
-        base64.b64decode(one, validate=True).decode() for one in filtered("|base64", TRICKY_VALUES)
+        base64.b64decode(one, validate=True).decode() for one in apply_filters("|base64", TRICKY_VALUES)
     ] == TRICKY_VALUES
     assert [
-        base64.b64decode(json.loads(one)).decode() for one in filtered(" | base64 | json ", TRICKY_VALUES)
+        base64.b64decode(json.loads(one)).decode() for one in apply_filters(" | base64 | json ", TRICKY_VALUES)
     ] == TRICKY_VALUES
 
 
-def test_base64_and_url_filters_accept_binary_values(conclave, make):
+def test_base64_and_url_filters_accept_binary_values(conclave, make_secret):
     value = bytes(range(256))
     first, second = conclave(
-        "render", "-", input=fill("{{secret:NAME|base64}} {{secret:NAME|url}}", make(value))
+        "render", "-", input=fill_template("{{secret:NAME|base64}} {{secret:NAME|url}}", make_secret(value))
     ).stdout.split()
     assert base64.b64decode(first) == unquote_to_bytes(second) == value
 
@@ -203,16 +205,18 @@ def test_every_reference_form_resolves(conclave, sm, name):
         f"resolve:secretsmanager:NAME:SecretString:user::{old['VersionId']}|shell": "'old'",
     }
     template = "\n".join("{{" + case + "}}" for case in cases)
-    assert conclave("render", "-", input=fill(template, name)).stdout.decode().split("\n") == list(cases.values())
+    assert conclave("render", "-", input=fill_template(template, name)).stdout.decode().split("\n") == list(
+        cases.values()
+    )
 
 
-def test_other_text_is_unchanged_except_for_a_byte_order_mark(conclave, make):
+def test_other_text_is_unchanged_except_for_a_byte_order_mark(conclave, make_secret):
     text = (
         '{"a":{"b":{{secret:NAME}}}}\r\n{{ .Values.x }} {{ secret }} {{{secret:NAME}}} '
         "{{\\secret:x}} \\{{secret:NAME}} ä {{\r\n"
     )
     expected = '{"a":{"b":7}}\r\n{{ .Values.x }} {{ secret }} {7} {{secret:x}} \\7 ä {{\r\n'.encode()
-    name = make("7")
+    name = make_secret("7")
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
         assert conclave("render", "-", input=text.replace("NAME", name).encode(encoding)).stdout == expected
 
@@ -240,24 +244,28 @@ MISTAKES = [
 
 
 @pytest.mark.parametrize("text, value, cause", MISTAKES, ids=[cause for _, _, cause in MISTAKES])
-def test_template_error_names_its_line_and_writes_nothing(conclave, make, text, value, cause):
-    message = conclave("render", "-", input=fill(f"first\n{text}", make(value)), status=1).stderr.decode()
+def test_template_error_names_its_line_and_writes_nothing(conclave, make_secret, text, value, cause):
+    message = conclave(
+        "render", "-", input=fill_template(f"first\n{text}", make_secret(value)), status=1
+    ).stderr.decode()
     assert "line 2 of" in message and cause in message
 
 
 @pytest.mark.real
-def test_output_is_limited_to_16_mib(conclave, make):
+def test_output_is_limited_to_16_mib(conclave, make_secret):
     assert (
         b"larger than 16 MiB"
-        in conclave("render", "-", input=fill("{{secret:NAME|base64}}" * 300, make(bytes(60_000))), status=1).stderr
+        in conclave(
+            "render", "-", input=fill_template("{{secret:NAME|base64}}" * 300, make_secret(bytes(60_000))), status=1
+        ).stderr
     )
 
 
-def test_a_mistyped_name_gets_a_suggestion(conclave, make):
-    name = make("x")
+def test_a_mistyped_name_gets_a_suggestion(conclave, make_secret):
+    name = make_secret("x")
     assert (
         f"Did you mean '{name}'"
-        in conclave("render", "-", input=fill("{{secret:NAMEx}}", name), status=1).stderr.decode()
+        in conclave("render", "-", input=fill_template("{{secret:NAMEx}}", name), status=1).stderr.decode()
     )
 
 
@@ -269,7 +277,7 @@ def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
             "VersionId": str(number),
             "SecretString": json.dumps({"a": number, "b": number}),
         }
-    template = fill("{{secret:db#a}} {{secret:db:b:AWSCURRENT:}} {{secret:NAME#b}}", arn)
+    template = fill_template("{{secret:db#a}} {{secret:db:b:AWSCURRENT:}} {{secret:NAME#b}}", arn)
     assert (
         conclave("render", "-", input=template, **pod, AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="").stdout
         == b"0 0 0"
@@ -281,7 +289,7 @@ def test_all_members_come_from_the_same_secret_version(conclave, cluster, pod):
 
 
 def test_output_file_is_private_and_unchanged_after_a_failure(conclave, secret, value, tmp_path):
-    (tmp_path / "t").write_bytes(fill("{{secret:NAME}}\n", secret["Name"]))
+    (tmp_path / "t").write_bytes(fill_template("{{secret:NAME}}\n", secret["Name"]))
     out = tmp_path / "out"
     assert not conclave("render", "t", "-o", "out").stdout
     assert out.read_text() == f"{value}\n" and stat.S_IMODE(out.stat().st_mode) == 0o400
@@ -295,15 +303,20 @@ def test_output_file_is_private_and_unchanged_after_a_failure(conclave, secret, 
 
     assert b"are the same file" in conclave("render", "t", "-o", "./t", status=1).stderr
     conclave(
-        "render", "-", "-o", "out", input=fill("{{secret:NAME}} {{secret:NAME/missing}}", secret["Name"]), status=1
+        "render",
+        "-",
+        "-o",
+        "out",
+        input=fill_template("{{secret:NAME}} {{secret:NAME/missing}}", secret["Name"]),
+        status=1,
     )
     assert out.read_text() == f"{value}\n" and sorted(path.name for path in tmp_path.iterdir()) == ["out", "t"]
 
 
-def test_control_characters_are_escaped_on_a_terminal(conclave, make):
+def test_control_characters_are_escaped_on_a_terminal(conclave, make_secret):
     controller, terminal = pty.openpty()
     try:
-        conclave("render", "-", input=fill("{{secret:NAME}}", make("\x1b[2J")), stdout=terminal)
+        conclave("render", "-", input=fill_template("{{secret:NAME}}", make_secret("\x1b[2J")), stdout=terminal)
         shown = bytearray()
         wait_for(lambda: shown.extend(os.read(controller, 100)) or shown.endswith(b"J"), 10, "the output")
         assert shown == b"\\u001b[2J"
@@ -315,14 +328,14 @@ def test_control_characters_are_escaped_on_a_terminal(conclave, make):
 # ---------------------------------------------------------------- the agent
 
 
-def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tmp_path):
-    name = make({"user": "a", "password": "pl41n-a"})
-    other = make("pl41n")
+def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make_secret, tmp_path):
+    name = make_secret({"user": "a", "password": "pl41n-a"})
+    other = make_secret("pl41n")
     arn = sm.describe_secret(SecretId=name)["ARN"]
     template, result, user, password, reloads = (
         tmp_path / file for file in ("template", "result", "user", "password", "told")
     )
-    template.write_bytes(fill("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
+    template.write_bytes(fill_template("{{secret:NAME#user}}:{{secret:NAME#password|json}}", name))
     (tmp_path / "agent.yaml").write_text(
         json.dumps(
             {
@@ -356,15 +369,15 @@ def test_agent_picks_up_a_change_without_polling(start, node: Node, sm, make, tm
     assert agent.stop() == 0
 
 
-def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make, tmp_path):
-    name = make("pl41n")
+def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start, node: Node, make_secret, tmp_path):
+    name = make_secret("pl41n")
     template = tmp_path / "template"
     result = tmp_path / "result"
     template.write_text("no secret")
     agent = start(node.client_environment(), "--template", f"{template}={result}", "--refresh-seconds", "1")
     wait_for_text(result, "no secret")
     for text in ("{{secret:NAME}}!", "{{secret:NAME"):
-        template.write_bytes(fill(text, name))
+        template.write_bytes(fill_template(text, name))
         agent.signal(signal.SIGHUP)
         wait_for_text(result, "pl41n!")
     wait_for(lambda: "not closed" in agent.log.read_text(), 20, "the cause in the log")
@@ -372,9 +385,9 @@ def test_agent_restores_deleted_output_and_rereads_its_template_on_sighup(start,
     wait_for_text(result, "pl41n!")
 
 
-def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make, tmp_path):
+def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node, sm, make_secret, tmp_path):
     """The cluster sends no notifications to a caller that has lost its permission, so only polling detects the loss."""
-    name = make("pl41n")
+    name = make_secret("pl41n")
     agent = start(node.client_environment(), "--secret", f"{name}={tmp_path}/x", "--refresh-seconds", "1")
     wait_for_text(tmp_path / "x", "pl41n")
     denial = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:GetSecretValue", "Resource": "*"}
@@ -383,17 +396,17 @@ def test_agent_with_refresh_seconds_also_polls_while_watching(start, node: Node,
 
 
 @pytest.mark.real
-def test_a_watching_agent_restores_a_file_within_a_minute(start, node: Node, make, tmp_path):
-    start(node.client_environment(), "--secret", f"{make('pl41n')}={tmp_path}/x")
+def test_a_watching_agent_restores_a_file_within_a_minute(start, node: Node, make_secret, tmp_path):
+    start(node.client_environment(), "--secret", f"{make_secret('pl41n')}={tmp_path}/x")
     wait_for_text(tmp_path / "x", "pl41n")
     (tmp_path / "x").unlink()
     wait_for((tmp_path / "x").exists, 90, "the file to come back")
 
 
-def test_once_writes_all_files_or_none(conclave, make, tmp_path):
+def test_once_writes_all_files_or_none(conclave, make_secret, tmp_path):
     value = new_value()
-    name = make({"password": value})
-    (tmp_path / "t").write_bytes(fill("{{secret:NAME#password|shell}}", name))
+    name = make_secret({"password": value})
+    (tmp_path / "t").write_bytes(fill_template("{{secret:NAME#password|shell}}", name))
     once = ("agent", "--once", "--template", "t=result", "--secret", f"{name}#password=password")
     for more, cause in [
         (f"{name}/missing=x", "ResourceNotFoundException"),

@@ -33,7 +33,7 @@ def assert_no_line_is_forged(done):
 
 
 @pytest.fixture
-def audited(make_node):
+def audited_node(make_node):
     return make_node(options=AUDITED).start()
 
 
@@ -68,14 +68,14 @@ def test_import_escapes_a_rejected_name(node, tmp_path):
     assert_no_line_is_forged(functions.command(node, "import", "json", tmp_path / "secrets.json"))
 
 
-def test_exported_records_are_one_line_each_and_keep_their_text(audited):
+def test_exported_records_are_one_line_each_and_keep_their_text(audited_node):
     assert (
-        audited.call(
+        audited_node.call(
             "CreateSecret", {"Name": "described", "Description": CONTROL_TEXT, "ClientRequestToken": new_token()}
         ).status
         == 200
     )
-    done = run_admin(audited, "audit", "export", "--action", "CreateSecret")
+    done = run_admin(audited_node, "audit", "export", "--action", "CreateSecret")
     assert_escaped(done)
     [line] = done.stdout.splitlines()
     assert json.loads(line)["requestParameters"]["description"] == CONTROL_TEXT

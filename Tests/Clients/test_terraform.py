@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from support.functions import zipped
+from support.functions import zip_archive
 from support.marks import LONG
 from support.node import Node, new_value
 from support.programs import conda
@@ -141,7 +141,7 @@ def test_apply_update_import_and_destroy(
 def test_function_and_rotation_apply_without_drift(node: Node, sm: Any, tmp_path: Path, name: str) -> None:
     name = name.replace("/", "-")
     terraform = terraform_for(node, "rotation.tf", tmp_path)
-    (tmp_path / "work" / "code.zip").write_bytes(zipped({"rotate.py": "def handler(event, context): pass\n"}))
+    (tmp_path / "work" / "code.zip").write_bytes(zip_archive({"rotate.py": "def handler(event, context): pass\n"}))
     terraform("init")
     terraform("apply", "-auto-approve", name=name)
     assert sm.describe_secret(SecretId=name)["RotationLambdaARN"].endswith(f":function:{name}")

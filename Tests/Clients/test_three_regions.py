@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import ACCOUNT, Node, executable, new_name, plain_environment
 from support.operator import conclave, refusal
@@ -31,8 +31,8 @@ def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
     made = Regions(tmp_path_factory.mktemp("three"), (HOME, AWAY, THIRD))
     try:
         for node in made.nodes[1:]:
-            made.operate(node, "accounts", "follow", HOME)
-            made.operate(made.home, "accounts", "share", node.region)
+            made.region_command(node, "accounts", "follow", HOME)
+            made.region_command(made.home, "accounts", "share", node.region)
         yield made
     finally:
         # Kill the nodes, because a graceful stop waits for the clients' keep-alive connections.
@@ -48,7 +48,7 @@ def wait_for_result(expected: object, look: Callable[..., object], *arguments: o
 def read(node: Node, key: dict, name: str) -> str:
     """Returns the secret's value, or the error code if the read fails."""
     try:
-        return as_somebody(node, key).get_secret_value(SecretId=name)["SecretString"]
+        return client_with_credentials(node, key).get_secret_value(SecretId=name)["SecretString"]
     except ClientError as error:
         return error.response["Error"]["Code"]
 
@@ -71,7 +71,12 @@ def new_account(node: Node, number: str) -> dict:
 
 def account_state(regions: Regions, node: Node, account: str) -> str | None:
     return next(
-        (row["state"] for row in regions.ask(node, "accounts", "show")["accounts"] if row["account"] == account), None
+        (
+            row["state"]
+            for row in regions.region_json(node, "accounts", "show")["accounts"]
+            if row["account"] == account
+        ),
+        None,
     )
 
 
@@ -81,7 +86,7 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
     for node in regions.nodes[1:]:
         wait_for_result(value, read, node, key, name)
         with pytest.raises(ClientError, match="AccessDenied"):
-            as_somebody(node, key).list_secrets()
+            client_with_credentials(node, key).list_secrets()
         # The third region's root key has the same ID as the home region's but a different secret. It still works.
         with pytest.raises(ClientError, match=f"InvalidInput.*home region, {HOME}"):
             node.client(service="iam").create_user(UserName="x")
@@ -99,7 +104,9 @@ def test_access_key_works_in_replica_regions_until_deleted(regions, name, value)
 def test_new_account_replicates_with_its_root_key_and_can_be_disabled(regions, name, value):
     root = new_account(regions.home, "111111111111")
     wait_for_result("follows", account_state, regions, regions.away, "111111111111")
-    as_somebody(regions.home, root).create_secret(Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}])
+    client_with_credentials(regions.home, root).create_secret(
+        Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}]
+    )
     wait_for_result(value, read, regions.away, root, name)
     conclave("account", "disable", "111111111111", "--data-dir", regions.home.data)
     wait_for_result("UnrecognizedClientException", read, regions.away, root, name)
@@ -107,19 +114,19 @@ def test_new_account_replicates_with_its_root_key_and_can_be_disabled(regions, n
 
 def test_local_identities_are_kept_until_the_operator_replaces_them(regions):
     number = "222222222222"
-    iam = as_somebody(regions.away, new_account(regions.away, number), "iam")
+    iam = client_with_credentials(regions.away, new_account(regions.away, number), "iam")
     iam.create_user(UserName="ours")
     root = new_account(regions.home, number)
-    as_somebody(regions.home, root, "iam").create_user(UserName="theirs")
+    client_with_credentials(regions.home, root, "iam").create_user(UserName="theirs")
 
     def users() -> list[str]:
         return [user["UserName"] for user in iam.list_users()["Users"]]
 
     wait_for_result("contested", account_state, regions, regions.away, number)
-    assert "Nothing was changed" in regions.operate(regions.away, "accounts", "replace", number)
+    assert "Nothing was changed" in regions.region_command(regions.away, "accounts", "replace", number)
     iam.create_user(UserName="ours-too")
     assert users() == ["ours", "ours-too"] and read(regions.away, root, "x") == "UnrecognizedClientException"
-    regions.operate(regions.away, "accounts", "replace", number, "--accept-data-loss")
+    regions.region_command(regions.away, "accounts", "replace", number, "--accept-data-loss")
     wait_for_result(["theirs"], users)
 
 
@@ -233,19 +240,19 @@ def test_all_regions_follow_a_promoted_home_region(regions, name, value):
     wait_for_result("newer", read, third, new, name)
 
     def is_in_plan() -> bool:
-        shown = regions.ask(home, "rejoin", AWAY)
+        shown = regions.region_json(home, "rejoin", AWAY)
         return name in [row["name"] for row in shown["secrets"]] and ACCOUNT in shown["accounts"]
 
     regions.heal()
     wait_for_result(True, is_in_plan)
-    assert f"Promotion 1 took over from {HOME}" in regions.operate(away, "list")
+    assert f"Promotion 1 took over from {HOME}" in regions.region_command(away, "list")
     with pytest.raises(ClientError, match=f"home region, {AWAY}"):
         new_reader(home)
     assert read(home, late, name) == value
-    regions.operate(home, "rejoin", AWAY, "--accept-data-loss")
+    regions.region_command(home, "rejoin", AWAY, "--accept-data-loss")
     wait_for_result("newer", read, home, new, name)
     for node in regions.nodes:
         assert (read(node, old, name), read(node, late, name)) == ("newer", "UnrecognizedClientException")
 
-    regions.operate(third, "accounts", "leave")
+    regions.region_command(third, "accounts", "leave")
     assert read(third, new_reader(third), name) == "newer"

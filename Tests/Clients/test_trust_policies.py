@@ -9,16 +9,16 @@ from typing import Any
 
 import pytest
 
-from support.findings import WATCHED, shown, wait_for_finding, wait_for_no_finding
+from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.functions import policy
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.identity_provider import IdentityProvider
 from support.keys import outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
 from support.refusals import refusal
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("iam")
@@ -216,7 +216,7 @@ def test_deny_on_a_provider_arn_applies_to_either_spelling(node, denied, asked):
     node.client(service="iam").put_user_policy(
         UserName=admin.arn.rpartition("/")[2], PolicyName="not", PolicyDocument=policy(deny)
     )
-    create = as_somebody(node, admin.credentials, "iam").create_open_id_connect_provider
+    create = client_with_credentials(node, admin.credentials, "iam").create_open_id_connect_provider
     assert [outcome(create, Url=f"https://{name}{asked}") for name in (host, new_host())] == ["AccessDenied", "ok"]
 
 
@@ -238,13 +238,15 @@ def test_identity_policies_match_both_issuer_spellings(node, signer, secret):
         ):
             deny(Condition={"StringEquals": {key: value}})
             assert (
-                outcome(as_somebody(node, session).get_secret_value, SecretId=secret["ARN"]) == "AccessDeniedException"
+                outcome(client_with_credentials(node, session).get_secret_value, SecretId=secret["ARN"])
+                == "AccessDeniedException"
             )
     deny(Resource=issuer.arn)
-    assert outcome(as_somebody(node, session).get_secret_value, SecretId=secret["ARN"]) == "ok"
+    assert outcome(client_with_credentials(node, session).get_secret_value, SecretId=secret["ARN"]) == "ok"
     assert (
         outcome(
-            as_somebody(node, session, "iam").delete_open_id_connect_provider, OpenIDConnectProviderArn=issuer.arn[:-1]
+            client_with_credentials(node, session, "iam").delete_open_id_connect_provider,
+            OpenIDConnectProviderArn=issuer.arn[:-1],
         )
         == "AccessDenied"
     )
@@ -290,7 +292,7 @@ def test_trust_policy_for_a_public_issuer_must_restrict_callers(node, provider, 
 
 @LONG
 def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, signer, tmp_path: Path):
-    old = previous("--0.8")
+    old = previous_executable("--0.8")
     node = make_node(tmp_path, binary=old, options=WATCHED).start()
     entra, github, google = (Issuer(node, signer, name) for name in ("sts.example.org/tenant/", GITHUB, GOOGLE))
     assert entra.arn == f"{PROVIDERS}sts.example.org/tenant"
@@ -316,7 +318,7 @@ def test_stored_providers_and_trust_policies_survive_the_upgrade(make_node, sign
     iam = node.start(same_port=True).client(service="iam")
     check(entra)
     assert [github.answer(unrestricted), google.answer(dormant)] == ["ok", "AccessDenied"]
-    assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not shown(
+    assert wait_for_finding(node, "role-public", unrestricted)["severity"] == "critical" and not findings_with_code(
         node, "role-public", dormant
     )
     restricted = policy(statement("Allow", github.arn, {"StringLike": {f"{GITHUB}:sub": "repo:acme/*"}}))

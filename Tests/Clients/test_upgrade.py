@@ -16,7 +16,7 @@ from support.load import Load
 from support.marks import IS_LONG, LONG
 from support.node import START_SECONDS, Node, executable
 from support.operator import conclave
-from support.release import LEVEL, VERSION, has_one_state, previous, status
+from support.release import LEVEL, VERSION, previous_executable, state_hashes_match, status
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("kernel")
@@ -25,14 +25,14 @@ pytestmark = pytest.mark.about("kernel")
 @pytest.fixture(
     scope="module", params=[pytest.param((), marks=LONG), ("--last",)], ids=["first release", "last release"]
 )
-def old(request: pytest.FixtureRequest) -> str:
-    return previous(*request.param)
+def old_executable(request: pytest.FixtureRequest) -> str:
+    return previous_executable(*request.param)
 
 
 @pytest.fixture
-def cluster(tmp_path: Path, old: str) -> Iterator[Cluster]:
+def cluster(tmp_path: Path, old_executable: str) -> Iterator[Cluster]:
     """A cluster whose nodes all run the older release."""
-    made = Cluster(tmp_path, binary=old, options=findings.WATCHED)
+    made = Cluster(tmp_path, binary=old_executable, options=findings.WATCHED)
     try:
         yield made.start()
     finally:
@@ -54,7 +54,7 @@ def upgrade(node: Node, *options: str) -> str:
 
 
 @pytest.mark.timeout(600)
-def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Cluster, old: str) -> None:
+def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Cluster, old_executable: str) -> None:
     new = executable()
     first, *_, last = cluster.nodes
     before = status(new, first)
@@ -86,12 +86,12 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
     assert "--activate" in upgrade(first)
     load.goes_on()
     for node in cluster.nodes:
-        change_release(cluster, node, old, load)
+        change_release(cluster, node, old_executable, load)
     for node in cluster.nodes:
         change_release(cluster, node, new, load)
         seen = status(new, node)
         assert seen["level"] == level and {row["version"] for row in seen["nodes"]} <= {release, VERSION}
-    assert "nothing to do" in findings.follow(findings.wait_for_finding(first, "upgrade-held"))
+    assert "nothing to do" in findings.run_advice(findings.wait_for_finding(first, "upgrade-held"))
     findings.wait_for_no_finding(first, "upgrade-held")
     load.goes_on()
     # After a start, a node has no state hash until it applies an entry whose index is a multiple of 64.
@@ -102,29 +102,29 @@ def test_rolling_upgrade_under_load_can_be_rolled_back_while_held(cluster: Clust
         every=0.2,
     )
     load.end()
-    wait_for(lambda: has_one_state(read_status(last.data)), START_SECONDS, "one state", every=0.2)
+    wait_for(lambda: state_hashes_match(read_status(last.data)), START_SECONDS, "one state", every=0.2)
     seen = status(new, last)
     assert (seen["level"], [row["version"] for row in seen["nodes"]]) == (LEVEL, [VERSION] * 3)
     # Verification must report no damage, although the old release has written to checksummed files.
     assert conclave("cluster", "verify", "--data-dir", last.data).returncode == 0
-    assert not any("state-d" in line["code"] for node in cluster.nodes for line in findings.logged(node))
+    assert not any("state-d" in line["code"] for node in cluster.nodes for line in findings.finding_log_lines(node))
     assert not any((node.data / "state-damage").exists() for node in cluster.nodes)
 
 
 @LONG
 @pytest.mark.timeout(300)
-def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old: str) -> None:
+def test_upgrade_activates_automatically_and_old_releases_cannot_join(cluster: Cluster, old_executable: str) -> None:
     for node in cluster.nodes:
         assert node.stop() == 0
         node.binary = executable()
         node.start(same_port=True)
         if node is cluster.nodes[0]:
             assert f"{VERSION} on node 1" in findings.wait_for_finding(node, "upgrade-unfinished")["text"]
-            assert findings.shown(cluster.nodes[1], "upgrade-unfinished")
+            assert findings.findings_with_code(cluster.nodes[1], "upgrade-unfinished")
     findings.wait_for_no_finding(cluster.nodes[0], "upgrade-unfinished")
     wait_for(lambda: read_status(cluster.nodes[0].data)["level"] == LEVEL, START_SECONDS, "the level to rise")
-    late = Node(cluster.directory / "late", binary=old, port=free_ports(1)[0])
-    token = cluster.ask(cluster.program.token)
+    late = Node(cluster.directory / "late", binary=old_executable, port=free_ports(1)[0])
+    token = cluster.run_on_any_node(cluster.program.token)
     late.start(
         wait=False, options=["--join", cluster.nodes[0].peer_address], environment={"CONCLAVE_JOIN_TOKEN": token}
     )

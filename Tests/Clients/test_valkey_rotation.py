@@ -17,7 +17,7 @@ from support.databases import Login
 from support.functions import command, register, rotation, wait_for_event
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
-from support.runner import running
+from support.runner import running_runner
 from support.valkey import RIGHTS, Server, Servers, digest
 from support.waiting import wait_for
 
@@ -46,7 +46,7 @@ def conclave(authority: Authority, tmp_path_factory: pytest.TempPathFactory) -> 
     node = Node(tmp_path_factory.mktemp("valkey"))
     try:
         node.init()
-        with running(node.start(), node.directory, "--trust-file", authority.file):
+        with running_runner(node.start(), node.directory, "--trust-file", authority.file):
             yield node
     finally:
         node.end()
@@ -62,7 +62,7 @@ class Secret:
         admin_secret = (
             administrator and self.client.create_secret(Name=new_name(), SecretString=json.dumps(administrator))["Name"]
         )
-        self.client.create_secret(Name=self.name, SecretString=json.dumps(login.but(masterarn=admin_secret)))
+        self.client.create_secret(Name=self.name, SecretString=json.dumps(login.with_changes(masterarn=admin_secret)))
         reading = ["--read-secret", admin_secret] if admin_secret else []
         made = command(node, "function", "create", self.name, "--kind", "valkey", "--secret", self.name, *reading)
         assert made.returncode == 0, made.stderr
@@ -111,7 +111,7 @@ def run_step(
 
 
 def rotate(server: Server, current: Login, administrator: Login | None, *earlier: Login) -> Login:
-    pending = current.but(password=new_value())
+    pending = current.with_changes(password=new_value())
     for action in ("check", "set", "set", "test"):
         run_step(
             server, action, current, administrator, versions=earlier, pending=None if action == "check" else pending
@@ -124,7 +124,7 @@ def refusal(server: Server, current: Login, administrator: Login | None) -> str:
     before = server.run("ACL", "LIST")
     message = run_step(server, "check", current, administrator, fails=True)
     assert (
-        run_step(server, "set", current, administrator, fails=True, pending=current.but(password=new_value()))
+        run_step(server, "set", current, administrator, fails=True, pending=current.with_changes(password=new_value()))
         == message
     )
     assert server.run("ACL", "LIST") == before
@@ -158,7 +158,7 @@ def test_administrator_rotates_itself_and_secret_edits_leave_no_stale_password(c
     secret = Secret(conclave, first, None)
     second = secret.rotate()
     for team in ("a", "b"):
-        secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(second.but(team=team)))
+        secret.client.put_secret_value(SecretId=secret.name, SecretString=json.dumps(second.with_changes(team=team)))
     third = secret.rotate()
     assert [server.accepts(login) for login in (first, second, third)] == [False, True, True] and third["team"] == "b"
 
@@ -194,7 +194,7 @@ def test_unsuitable_user_is_refused_without_a_login_attempt(server: Server) -> N
         "has nopass": server.new_user("nopass"),
         "is off": server.new_user("off"),
         "has no user": server.login("nobody"),
-        "does not have the password of AWSCURRENT": server.new_user().but(password=new_value()),
+        "does not have the password of AWSCURRENT": server.new_user().with_changes(password=new_value()),
         "that the secret does not know": server.new_user("#" + digest("another application's")),
     }
     for words, login in users.items():
@@ -208,7 +208,7 @@ def test_each_missing_permission_is_reported_before_a_password_changes(server: S
         administrator = server.new_user(*RIGHTS, "-" + right)
         for action in ("check", "set"):
             message = run_step(
-                server, action, login, administrator, fails=True, pending=login.but(password=new_value())
+                server, action, login, administrator, fails=True, pending=login.with_changes(password=new_value())
             )
             assert message.startswith("Rights failed") and right.upper().replace("|", " ") in message
     assert "Rights failed" in refusal(server, login, None)
@@ -219,7 +219,7 @@ def test_a_server_that_cannot_save_keeps_its_passwords(server: Server) -> None:
     login = server.new_user()
     server.users.parent.rename(server.folder / "elsewhere")
     assert "ACL SAVE" in run_step(
-        server, "set", login, server.administrator, fails=True, pending=login.but(password=new_value())
+        server, "set", login, server.administrator, fails=True, pending=login.with_changes(password=new_value())
     )
     assert server.definition(login)["passwords"] == [digest(login["password"])]
 
@@ -236,7 +236,7 @@ def test_rotated_requirepass_password_stays_invalid_after_a_restart(servers: Ser
     server.run("CONFIG", "SET", "requirepass", password)
     if not aclfile:
         assert "would forget a new password at its next restart" in refusal(server, first, administrator)
-        administrator = server.new_user(*RIGHTS, "+config|rewrite").but(rewriteconfig=True)
+        administrator = server.new_user(*RIGHTS, "+config|rewrite").with_changes(rewriteconfig=True)
     second = rotate(server, first, administrator)
     third = rotate(server, second, administrator, first)
     server.restart()
@@ -253,12 +253,12 @@ def test_replicas_must_be_listed_and_receive_the_new_password(servers: Servers) 
     login = primary.new_user()
     admin = primary.administrator
     assert "has replicas that are not named" in refusal(primary, login, admin)
-    assert "has replicas that are not named" in refusal(primary, login, admin.but(servers=middle.address))
-    assert "is a replica of" in refusal(last, login.but(port=last.port), last.administrator)
+    assert "has replicas that are not named" in refusal(primary, login, admin.with_changes(servers=middle.address))
+    assert "is a replica of" in refusal(last, login.with_changes(port=last.port), last.administrator)
     assert "are the same server" in refusal(
-        primary, login, admin.but(servers=f"{middle.address},localhost:{middle.port}")
+        primary, login, admin.with_changes(servers=f"{middle.address},localhost:{middle.port}")
     )
-    admin = admin.but(servers=f"{primary.address}, {middle.address},{last.address}")
+    admin = admin.with_changes(servers=f"{primary.address}, {middle.address},{last.address}")
     assert f"{middle.address} has no user" in refusal(primary, login, admin)
     middle.add(login)
     last.add(login)
@@ -284,7 +284,7 @@ def test_every_cluster_node_must_be_listed(servers: Servers) -> None:
     )
     login = other.add(one.new_user())
     assert f"the cluster has the node {other.address}" in refusal(one, login, one.administrator)
-    new = rotate(one, login, one.administrator.but(servers=other.address))
+    new = rotate(one, login, one.administrator.with_changes(servers=other.address))
     assert one.accepts(new) and other.accepts(new)
 
 
@@ -309,7 +309,7 @@ def test_stale_entry_of_a_replaced_cluster_node_does_not_block_rotation(servers:
     meet()
     login = other.add(one.new_user())
     assert f"the cluster has the node {other.address}" in refusal(one, login, one.administrator)
-    new = rotate(one, login, one.administrator.but(servers=other.address))
+    new = rotate(one, login, one.administrator.with_changes(servers=other.address))
     assert one.accepts(new) and other.accepts(new) and "noaddr" in one.run("CLUSTER", "NODES")
 
 
@@ -337,11 +337,11 @@ def test_tls_is_verified_and_skipped_only_on_request_or_for_loopback(servers: Se
     plain = servers.start(tls=False)
     secure = servers.start("bind 127.0.0.1 127.0.0.2")
     for server, words in ((plain, "not encrypted"), (secure, "TLS, verified")):
-        assert words in run_step(server, "check", server.new_user(*RIGHTS).but(ssl=None), None)
+        assert words in run_step(server, "check", server.new_user(*RIGHTS).with_changes(ssl=None), None)
     login = secure.new_user(*RIGHTS)
-    assert "TLS, verified" in run_step(secure, "check", login.but(host="localhost"), None)
-    assert "IP address mismatch" in refusal(secure, login.but(host="127.0.0.2"), None)
-    assert run_step(secure, "check", login.but(ssl=False), None, fails=True).startswith("Connection failed")
+    assert "TLS, verified" in run_step(secure, "check", login.with_changes(host="localhost"), None)
+    assert "IP address mismatch" in refusal(secure, login.with_changes(host="127.0.0.2"), None)
+    assert run_step(secure, "check", login.with_changes(ssl=False), None, fails=True).startswith("Connection failed")
     secure.run("CONFIG", "SET", "tls-auth-clients", "yes")
     assert "tls-auth-clients" in run_step(secure, "check", login, None, fails=True)
     servers.authority = Authority(tmp_path)
@@ -351,31 +351,33 @@ def test_tls_is_verified_and_skipped_only_on_request_or_for_loopback(servers: Se
 def test_a_secret_cannot_send_the_administrators_password_elsewhere(server: Server) -> None:
     login = server.new_user()
     admin = server.administrator
-    assert "belongs in the administrator's secret" in refusal(server, login.but(servers=server.address), admin)
-    assert "another host or port" in refusal(server, login.but(host="localhost"), admin)
+    assert "belongs in the administrator's secret" in refusal(server, login.with_changes(servers=server.address), admin)
+    assert "another host or port" in refusal(server, login.with_changes(host="localhost"), admin)
     assert "would lose its password" in refusal(server, admin, admin)
     for wrong in ("127.0.0.1", "::1", "/tmp/socket:1", "127.0.0.1:0", ["127.0.0.1:1"]):
-        assert '"servers"' in refusal(server, login, admin.but(servers=wrong))
-    assert "another user" in run_step(server, "set", login, admin, fails=True, pending=login.but(username="root"))
+        assert '"servers"' in refusal(server, login, admin.with_changes(servers=wrong))
+    assert "another user" in run_step(
+        server, "set", login, admin, fails=True, pending=login.with_changes(username="root")
+    )
 
 
 def test_special_characters_in_names_and_passwords_are_not_interpreted(server: Server) -> None:
     login = server.add(server.login("*é'$3", new_value() + " \r\n\"'\\é"))
-    pending = login.but(password="nopass\r\n" + new_value())
+    pending = login.with_changes(password="nopass\r\n" + new_value())
     for action in ("set", "test"):
         run_step(server, action, login, server.administrator, pending=pending)
-    assert server.accepts(pending) and not server.accepts(login.but(password="other"))
+    assert server.accepts(pending) and not server.accepts(login.with_changes(password="other"))
 
 
 def test_older_runner_reports_that_the_function_is_unknown(
     own_node: Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    old = release.previous("--0.8")
+    old = release.previous_executable("--0.8")
     monkeypatch.setattr("support.runner.executable", lambda: old)
     client = own_node.client()
     name = new_name()
     client.create_secret(Name=name, SecretString="{}")
-    with running(own_node, tmp_path):
+    with running_runner(own_node, tmp_path):
         version = client.rotate_secret(SecretId=name, RotationLambdaARN=register(own_node, "conclave.valkey"))[
             "VersionId"
         ]

@@ -15,12 +15,12 @@ from support.admin import admin_json
 from support.audit import metrics, records
 from support.cluster import Cluster
 from support.functions import policy
-from support.keys import Identity, let, make_key, neighbour, user
+from support.keys import Identity, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.node import Node, executable, new_name, new_token, with_options
 from support.operator import conclave
 from support.regions import AWAY, Regions
-from support.release import previous
+from support.release import previous_executable
 from support.waiting import wait_for
 from support.wire import Answer
 
@@ -37,7 +37,7 @@ class Watcher:
         self.node = node
         self.who = who
         self.members = members
-        first = self.ask()
+        first = self.poll()
         assert (first.status, first.json.get("Changes"), first.json.get("ReadAgain")) == (200, [], True), first.body
         self.members["Cursor"] = first.json["Cursor"]
 
@@ -50,7 +50,7 @@ class Watcher:
             signed += [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
         return self.node.sign(None, {"WaitSeconds": 0, **self.members, **more}, by=signer, signed=signed).render()
 
-    def ask(self, **more: Any) -> Answer:
+    def poll(self, **more: Any) -> Answer:
         return self.node.send(self.request(**more))
 
     def begin(self, seconds: int = 60) -> Any:
@@ -61,18 +61,18 @@ class Watcher:
         wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
         return connection
 
-    def take(self, answer: Answer) -> list[dict]:
+    def read_changes(self, answer: Answer) -> list[dict]:
         assert answer.status == 200 and "ReadAgain" not in answer.json, answer.body
         self.members["Cursor"] = answer.json["Cursor"]
         return answer.json["Changes"]
 
     def finish(self, connection: Any) -> list[dict]:
         with connection:
-            return self.take(connection.read_answer())
+            return self.read_changes(connection.read_answer())
 
     def names(self) -> list[str]:
         """Returns the names of the secrets that changed since the last call. Deleted secrets have a "-" prefix."""
-        return [("-" if change.get("Deleted") else "") + change["Name"] for change in self.take(self.ask())]
+        return [("-" if change.get("Deleted") else "") + change["Name"] for change in self.read_changes(self.poll())]
 
 
 def watcher_count(node: Node) -> float:
@@ -145,7 +145,7 @@ def test_create_update_delete_and_restore_are_reported_but_reads_are_not(home, f
     arn = sm.create_secret(Name=name, SecretString="a")["ARN"]
     sm.put_secret_value(SecretId=name, SecretString="b")
     by_arn = Watcher(home, SecretIds=[arn])
-    assert watcher.ask().json["Changes"] == watcher.ask().json["Changes"] and watcher.names() == [name]
+    assert watcher.poll().json["Changes"] == watcher.poll().json["Changes"] and watcher.names() == [name]
     sm.get_secret_value(SecretId=name)
     assert "LastAccessedDate" in sm.describe_secret(SecretId=name) and watcher.names() == []
     sm.delete_secret(SecretId=name)
@@ -183,7 +183,9 @@ def test_only_readable_secrets_and_versions_are_reported(home, folder):
     sm.create_secret(Name=folder + "ours", SecretString="a", Tags=tags)
     assert [change["Name"] for change in watcher.finish(connection)] == [folder + "ours"]
     version = sm.put_secret_value(SecretId=folder + "ours", SecretString="b")["VersionId"]
-    assert [change["VersionIdsToStages"] for change in watcher.take(watcher.ask())] == [{version: ["AWSCURRENT"]}]
+    assert [change["VersionIdsToStages"] for change in watcher.read_changes(watcher.poll())] == [
+        {version: ["AWSCURRENT"]}
+    ]
     for name in ("other", "locked", "ours"):
         sm.delete_secret(SecretId=folder + name, ForceDeleteWithoutRecovery=True)
     assert watcher.names() == [f"-{folder}ours"]
@@ -191,17 +193,17 @@ def test_only_readable_secrets_and_versions_are_reported(home, folder):
 
 def test_another_account_sees_changes_only_to_shared_secrets(home, folder):
     sm = home.client()
-    outsider = neighbour(home)
-    key = make_key(home, let(outsider.arn, "kms:Decrypt"))
+    outsider = new_account_root(home)
+    key = make_key(home, allow_statement(outsider.arn, "kms:Decrypt"))
     arns = [
         sm.create_secret(Name=folder + name, SecretString="a", KmsKeyId=key)["ARN"] for name in ("shared", "private")
     ]
-    sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(let(outsider.arn, READ)))
+    sm.put_resource_policy(SecretId=arns[0], ResourcePolicy=policy(allow_statement(outsider.arn, READ)))
     watcher = Watcher(home, outsider, SecretIds=arns, Prefixes=[""])
     for arn in arns:
         sm.put_secret_value(SecretId=arn, SecretString="b")
     assert watcher.names() == [folder + "shared"]
-    assert watcher.ask(Cursor=Watcher(home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
+    assert watcher.poll(Cursor=Watcher(home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
 
 
 def test_waiting_calls_get_no_changes_after_access_is_revoked(home, folder):
@@ -215,7 +217,7 @@ def test_waiting_calls_get_no_changes_after_access_is_revoked(home, folder):
     allow(home, by_policy, read_statement(Effect="Deny"))
     allow(home, by_deny, read_statement(), read_statement(Effect="Deny", Action="conclave:WatchSecrets"))
     iam.delete_access_key(UserName=by_key.arn.split("/")[-1], AccessKeyId=by_key.credentials["AccessKeyId"])
-    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(let(by_secret.arn, READ, Effect="Deny")))
+    sm.put_resource_policy(SecretId=name, ResourcePolicy=policy(allow_statement(by_secret.arn, READ, Effect="Deny")))
     assert len(watchers[-1].finish(connections.pop())) == 1
     # The other calls keep waiting, so not even their response time reveals the change.
     assert watcher_count(home) == 4
@@ -244,7 +246,7 @@ def test_replica_changes_are_reported_and_cursors_are_per_region(regions, folder
     sm = regions.home.client()
     name = folder + "s"
     watcher = Watcher(regions.away, Prefixes=[folder])
-    regions.replicated(name, "a")
+    regions.create_replicated(name, "a")
     assert watcher.names() == [name]
     connection = watcher.begin()
     version = sm.put_secret_value(SecretId=name, SecretString="b")["VersionId"]
@@ -254,25 +256,25 @@ def test_replica_changes_are_reported_and_cursors_are_per_region(regions, folder
     connection = watcher.begin()
     sm.remove_regions_from_replication(SecretId=name, RemoveReplicaRegions=[AWAY])
     assert [change["Deleted"] for change in watcher.finish(connection)] == [True]
-    assert watcher.ask(Cursor=Watcher(regions.home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
+    assert watcher.poll(Cursor=Watcher(regions.home, Prefixes=[""]).members["Cursor"]).json["ReadAgain"]
 
 
 def test_cursors_are_opaque_and_bad_input_is_refused(home):
     watcher = Watcher(home, Prefixes=[""])
-    one, other = (base64.b64decode(watcher.ask().json["Cursor"]) for _ in range(2))
+    one, other = (base64.b64decode(watcher.poll().json["Cursor"]) for _ in range(2))
     # After the header with their issue time, two cursors for the same position must look unrelated.
     assert len(one) == len(other) and sum(a == b for a, b in zip(one[9:], other[9:])) < 8
-    assert watcher.ask(Cursor=base64.b64encode(one[:9] + os.urandom(len(one) - 9)).decode()).json["ReadAgain"]
+    assert watcher.poll(Cursor=base64.b64encode(one[:9] + os.urandom(len(one) - 9)).decode()).json["ReadAgain"]
     elsewhere = f"arn:aws:secretsmanager:{AWAY}:{home.account}:secret:s-AbC123"
     for members in ({"Cursor": "no cursor"}, {"Prefixes": []}, {"SecretIds": [elsewhere]}):
-        assert watcher.ask(**members).code == "InvalidParameterException"
+        assert watcher.poll(**members).code == "InvalidParameterException"
     for members in (
         {"Prefixes": ["prod/*"]},
         {"SecretIds": ["a b"]},
         {"SecretIds": ["s"] * 1001},
         {"WaitSeconds": 301},
     ):
-        assert watcher.ask(**members).code == "ValidationException"
+        assert watcher.poll(**members).code == "ValidationException"
 
 
 def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
@@ -283,7 +285,7 @@ def test_a_cursor_does_not_survive_a_restore(regions, folder, tmp_path):
     # Grow the restored log beyond the cursor's position.
     for number in range(20):
         node.client().create_secret(Name=f"{folder}{number}")
-    assert watcher.ask().json["ReadAgain"]
+    assert watcher.poll().json["ReadAgain"]
 
 
 def test_watchers_have_their_own_limit_and_do_not_delay_shutdown(make_node):
@@ -293,13 +295,13 @@ def test_watchers_have_their_own_limit_and_do_not_delay_shutdown(make_node):
     watcher = Watcher(node, Prefixes=[""])
     with ExitStack() as stack:
         connections = [stack.enter_context(watcher.begin(300)) for _ in range(4)]
-        assert watcher.ask().code == "ThrottlingException"
+        assert watcher.poll().code == "ThrottlingException"
         for _ in range(2):
             assert (
                 stack.enter_context(node.connect()).exchange(node.sign("GetRandomPassword", {}).render()).status == 200
             )
         node.process.terminate()
-        assert [watcher.take(connection.read_answer()) for connection in connections] == [[]] * 4
+        assert [watcher.read_changes(connection.read_answer()) for connection in connections] == [[]] * 4
     assert node.stop() == 0
 
 
@@ -328,13 +330,13 @@ def test_cursor_is_valid_on_every_node_until_the_cluster_is_recovered(tmp_path, 
         done = conclave("cluster", "recover", "--data-dir", survivor.data, "--accept-data-loss")
         assert done.returncode == 0, done.stderr
         survivor.start(same_port=True)
-        assert watcher.ask().json["ReadAgain"]
+        assert watcher.poll().json["ReadAgain"]
     finally:
         cluster.end()
 
 
 def test_watch_is_an_unknown_operation_until_the_upgrade_is_finished(make_node):
-    last = previous("--0.8")
+    last = previous_executable("--0.8")
     node = make_node(binary=last)
     assert conclave("cluster", "upgrade", "--hold", "--data-dir", node.data).returncode == 0
     for binary in (last, executable()):

@@ -111,7 +111,7 @@ class Platform:
         assert done.returncode == 0, done.stderr
         return done.stdout.strip()
 
-    def refused(self, token: str) -> str:
+    def error_for_token(self, token: str) -> str:
         sts = boto3.client(
             "sts",
             region_name=self.node.region,
@@ -155,7 +155,7 @@ def test_invalid_tokens_are_refused(platform, tmp_path):
     provider = platform.provider
     now = int(time.time())
     genuine = provider.token()
-    assert platform.refused(genuine) == "InvalidIdentityToken"  # no keys yet
+    assert platform.error_for_token(genuine) == "InvalidIdentityToken"  # no keys yet
     assert platform.register().returncode == 0
     header, claims, signature = genuine.split(".")
     middle = len(signature) // 2
@@ -168,9 +168,12 @@ def test_invalid_tokens_are_refused(platform, tmp_path):
         other.token(iss=provider.url),
         "a.b.c",
     ]:
-        assert platform.refused(token) == "InvalidIdentityToken"
-    assert platform.refused(provider.token(iat=now - 7200, nbf=now - 7200, exp=now - 3600)) == "ExpiredTokenException"
-    assert platform.refused(provider.token(sub="system:serviceaccount:default:other")) == "AccessDenied"
+        assert platform.error_for_token(token) == "InvalidIdentityToken"
+    assert (
+        platform.error_for_token(provider.token(iat=now - 7200, nbf=now - 7200, exp=now - 3600))
+        == "ExpiredTokenException"
+    )
+    assert platform.error_for_token(provider.token(sub="system:serviceaccount:default:other")) == "AccessDenied"
 
 
 def test_operator_registers_provider_keys(platform, tmp_path):

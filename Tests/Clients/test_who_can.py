@@ -8,12 +8,12 @@ import random
 import pytest
 
 from support.functions import policy
-from support.identities import as_somebody
-from support.keys import Identity, key_policy, let, make_key, neighbour, outcome, user
+from support.identities import client_with_credentials
+from support.keys import Identity, allow_statement, key_policy, make_key, new_account_root, outcome, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
-from test_remote import call, local, remote
+from test_remote import call, run_local, run_remote
 
 pytestmark = pytest.mark.about("explain")
 
@@ -35,7 +35,7 @@ def entries(done):
 
 
 def who_can(node, secret):
-    return entries(local(node, "access", "who-can", secret, "--format", "json"))
+    return entries(run_local(node, "access", "who-can", secret, "--format", "json"))
 
 
 def find_grant(found, arn, action=READ):
@@ -56,11 +56,11 @@ def secret(node, **members):
     return node.client().create_secret(Name=new_name(""), SecretString="x", **members)["ARN"]
 
 
-def trusting(who, *actions, **more):
+def trust_statement(who, *actions, **more):
     return {"Effect": "Allow", "Action": ["sts:AssumeRole", *actions], "Principal": {"AWS": who}, **more}
 
 
-class Scene:
+class Scenario:
     """A secret encrypted with a KMS key, and one caller of each kind. `shuffle` replaces all policies with
     random ones.
     """
@@ -74,7 +74,7 @@ class Scene:
         self.plain = user(node)
         self.member = user(node)
         self.bounded = user(node)
-        self.other = neighbour(node)
+        self.other = new_account_root(node)
         self.iam.create_group(GroupName=self.name)
         self.iam.add_user_to_group(GroupName=self.name, UserName=name(self.member.arn))
         self.boundary = self.iam.create_policy(PolicyName=self.name, PolicyDocument=policy(statement("Allow", "*")))[
@@ -82,9 +82,11 @@ class Scene:
         ]["Arn"]
         self.iam.put_user_permissions_boundary(UserName=name(self.bounded.arn), PermissionsBoundary=self.boundary)
         role = self.iam.create_role(
-            RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=policy(trusting(self.plain.arn))
+            RoleName=self.name, Path="/apps/", AssumeRolePolicyDocument=policy(trust_statement(self.plain.arn))
         )["Role"]["Arn"]
-        session = as_somebody(node, self.plain.credentials, "sts").assume_role(RoleArn=role, RoleSessionName="session")
+        session = client_with_credentials(node, self.plain.credentials, "sts").assume_role(
+            RoleArn=role, RoleSessionName="session"
+        )
         root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
         self.callers = [
             root,
@@ -130,7 +132,7 @@ class Scene:
         self.policy = policy(*naming([READ, WRITE, SHARE, "secretsmanager:TagResource"]))
         self.node.client().put_resource_policy(SecretId=self.secret, ResourcePolicy=self.policy)
 
-    def may(self, who):
+    def allowed_actions(self, who):
         return {
             READ: outcome(who.sm.get_secret_value, SecretId=self.secret) == "ok",
             WRITE: outcome(who.sm.put_secret_value, SecretId=self.secret, SecretString="x") == "ok",
@@ -145,13 +147,13 @@ def is_met_locally(condition):
 
 @LONG
 def test_listing_matches_real_calls_of_each_principal(node):
-    scene = Scene(node)
+    scene = Scenario(node)
     seen = set()
     for seed in range(20):
         scene.shuffle(random.Random(seed))
         found = who_can(node, scene.secret)
         for who in scene.callers:
-            for action, may in scene.may(who).items():
+            for action, may in scene.allowed_actions(who).items():
                 listed = find_grant(found, who.arn, action)
                 assert may == (listed is not None and all(map(is_met_locally, listed["only_if"]))), (
                     seed,
@@ -197,14 +199,14 @@ def test_each_grant_names_its_statement_and_conditions(node):
         f"work of the user {name(remote_worker.arn)})",
     ]
     assert find_grant(found, remote_worker.arn)["only_if"] == conditions
-    text = local(node, "access", "who-can", arn).stdout
+    text = run_local(node, "access", "who-can", arn).stdout
     assert f"{member.arn}\n  can read\n    by {place}\n" in text and f"    only if {conditions[0]}\n" in text
 
 
 def test_role_is_listed_with_the_principals_that_may_assume_it(node):
     arn = secret(node, Tags=[{"Key": "team", "Value": "red"}])
     iam = node.client(service="iam")
-    other = neighbour(node)
+    other = new_account_root(node)
     named = user(node)
     allowed = user(node, "sts:*")
     outsider = user(node)
@@ -212,15 +214,15 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
         "Allow", READ, arn, Condition={"StringEquals": {"aws:ResourceTag/team": "${aws:PrincipalTag/team}"}}
     )
     lambda_ = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "lambda.amazonaws.com"}}
-    outside = trusting(other.arn, Condition={"StringEquals": {"sts:ExternalId": "sesame"}})
+    outside = trust_statement(other.arn, Condition={"StringEquals": {"sts:ExternalId": "sesame"}})
 
     def role(*trust):
         made = iam.create_role(RoleName=new_name(""), AssumeRolePolicyDocument=policy(*trust))["Role"]["Arn"]
         iam.put_role_policy(RoleName=name(made), PolicyName="work", PolicyDocument=policy(by_team))
         return made
 
-    tagged = role(trusting([ACCOUNT, named.arn], "sts:TagSession"), lambda_, outside)
-    untagged = role(trusting(ACCOUNT))
+    tagged = role(trust_statement([ACCOUNT, named.arn], "sts:TagSession"), lambda_, outside)
+    untagged = role(trust_statement(ACCOUNT))
     found = who_can(node, arn)
     assert untagged not in found and "is ${aws:PrincipalTag/team}" in find_grant(found, tagged)["only_if"][0]
     trusted = {one["principal"]: one["only_if"] for one in found[tagged]["assumed_by"]}
@@ -230,24 +232,26 @@ def test_role_is_listed_with_the_principals_that_may_assume_it(node):
         and ROOT not in trusted
     )
     for who in (named, allowed, outsider):
-        real = outcome(as_somebody(node, who.credentials, "sts").assume_role, RoleArn=tagged, RoleSessionName="session")
+        real = outcome(
+            client_with_credentials(node, who.credentials, "sts").assume_role, RoleArn=tagged, RoleSessionName="session"
+        )
         assert (real == "ok") == (trusted.get(who.arn) == []) == (who is not outsider)
     tags = [{"Key": "team", "Value": "red"}]
-    session = as_somebody(node, allowed.credentials, "sts").assume_role(
+    session = client_with_credentials(node, allowed.credentials, "sts").assume_role(
         RoleArn=tagged, RoleSessionName="session", Tags=tags
     )
-    assert outcome(as_somebody(node, session["Credentials"]).get_secret_value, SecretId=arn) == "ok"
+    assert outcome(client_with_credentials(node, session["Credentials"]).get_secret_value, SecretId=arn) == "ok"
 
 
 def test_kms_key_limits_who_can_read_values(node):
-    other = neighbour(node)
+    other = new_account_root(node)
     kms = node.client(service="kms")
     sm = node.client()
     guest = user(node, "*", of=other)
     reader = user(node, READ)
     key = make_key(node)
     arn = secret(node)
-    sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
+    sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(allow_statement("*", READ)))
     assert "*" not in who_can(node, arn), "values under the default key are never shared"
 
     # The first version loses its staging labels, so the key change leaves it encrypted with the default key.
@@ -266,25 +270,27 @@ def test_kms_key_limits_who_can_read_values(node):
     assert outcome(reader.sm.get_secret_value, SecretId=arn) != "ok"
     assert outcome(reader.sm.get_secret_value, SecretId=arn, VersionId=condition.split()[-1]) == "ok"
 
-    kms.put_key_policy(KeyId=key, Policy=key_policy(let("*", "kms:Decrypt")))
+    kms.put_key_policy(KeyId=key, Policy=key_policy(allow_statement("*", "kms:Decrypt")))
     assert who_can(node, arn)["*"]["type"] == "public"
     kms.disable_key(KeyId=key)
     assert (
         find_grant(who_can(node, arn), ROOT, WRITE) is None
-        and "is disabled" in local(node, "access", "who-can", arn).stdout
+        and "is disabled" in run_local(node, "access", "who-can", arn).stdout
     )
 
 
 def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
-    tenant = neighbour(node)
-    other = neighbour(node)
+    tenant = new_account_root(node)
+    other = new_account_root(node)
     insider = user(node, "*", of=other)
     key = other.kms.create_key(
-        Policy=policy(let(other.arn, "kms:*", Sid="Private"), let(tenant.arn, "kms:*", Condition=HERE))
+        Policy=policy(
+            allow_statement(other.arn, "kms:*", Sid="Private"), allow_statement(tenant.arn, "kms:*", Condition=HERE)
+        )
     )["KeyMetadata"]["Arn"]
     arn = tenant.sm.create_secret(Name="ours", SecretString="x", KmsKeyId=key)["ARN"]
-    tenant.sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(let(other.arn, READ)))
-    done = remote(node, tenant, "access", "who-can", "ours", "--format", "json")
+    tenant.sm.put_resource_policy(SecretId=arn, ResourcePolicy=policy(allow_statement(other.arn, READ)))
+    done = run_remote(node, tenant, "access", "who-can", "ours", "--format", "json")
     assert {arn: entry["read"] for arn, entry in entries(done).items()} == {
         tenant.arn: "conditional",
         other.arn: "conditional",
@@ -294,19 +300,19 @@ def test_caller_learns_nothing_about_other_accounts_or_hidden_secrets(node):
     blind = user(node, "conclave:ListSecretAccess", of=tenant)
     for who, asked in ((blind, "ours"), (blind, "missing"), (other, arn), (other, arn.replace("ours", "missing"))):
         assert f"there is no secret '{asked}' that you may describe" in refusal(
-            remote(node, who, "access", "who-can", asked)
+            run_remote(node, who, "access", "who-can", asked)
         )
     assert "conclave:ListSecretAccess" in refusal(
-        remote(node, user(node, "secretsmanager:*", of=tenant), "access", "who-can", "ours")
+        run_remote(node, user(node, "secretsmanager:*", of=tenant), "access", "who-can", "ours")
     )
 
 
 def test_ambiguous_or_unknown_secret_name_is_refused(node):
     shared = new_name("")
-    for client in (node.client(), neighbour(node).sm):
+    for client in (node.client(), new_account_root(node).sm):
         client.create_secret(Name=shared)
-    assert f"2 accounts have a secret '{shared}': give an ARN" in refusal(local(node, "access", "who-can", shared))
-    assert "there is no secret 'a b'" in refusal(local(node, "access", "who-can", "a b"))
+    assert f"2 accounts have a secret '{shared}': give an ARN" in refusal(run_local(node, "access", "who-can", shared))
+    assert "there is no secret 'a b'" in refusal(run_local(node, "access", "who-can", "a b"))
 
 
 @LONG
@@ -316,14 +322,14 @@ def test_many_principals_are_paginated(own_node):
     arn = secret(own_node)
     users = {iam.create_user(UserName=f"user-{number}")["User"]["Arn"] for number in range(210)}
     ours = {"StringEquals": {"aws:PrincipalAccount": ACCOUNT}}
-    role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trusting("*", Condition=ours)))["Role"][
-        "Arn"
-    ]
-    node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy(let("*", READ)))
+    role = iam.create_role(RoleName="open", AssumeRolePolicyDocument=policy(trust_statement("*", Condition=ours)))[
+        "Role"
+    ]["Arn"]
+    node.client().put_resource_policy(SecretId=arn, ResourcePolicy=policy(allow_statement("*", READ)))
     root = Identity(node, ROOT, {"AccessKeyId": node.access_key_id, "SecretAccessKey": node.secret_access_key})
     page = json.loads(call(node, root, "ListSecretAccess", {"secret": arn}).body)
     assert 0 < len(page["principals"]) <= 200 and page["next_token"]
-    found = entries(remote(node, root, "access", "who-can", arn, "--format", "json"))
+    found = entries(run_remote(node, root, "access", "who-can", arn, "--format", "json"))
     assert set(found) == users | {ROOT, role}
     assert len(found[role]["assumed_by"]) == 100 and found[role]["assumed_by_is_truncated"]
     assert json.loads(conclave("access", "who-can", arn, "--data-dir", node.data, "--format", "json").stdout)[

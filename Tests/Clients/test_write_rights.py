@@ -10,7 +10,7 @@ import pytest
 
 from support.cluster import Cluster
 from support.functions import policy
-from support.keys import let, user
+from support.keys import allow_statement, user
 from support.node import new_token, new_value, with_options
 
 pytestmark = pytest.mark.about("secrets", "iam")
@@ -90,7 +90,7 @@ class Writer:
 @pytest.mark.parametrize("way", ["identity policy", "tag", "resource policy"])
 def test_revoking_and_granting_a_permission_apply_immediately(cluster, name, way):
     ann = Writer(cluster, name)
-    denial = policy({**let(ann.arn, PUT), "Effect": "Deny"})
+    denial = policy({**allow_statement(ann.arn, PUT), "Effect": "Deny"})
     revoke, grant = {
         "identity policy": (lambda: ann.iam.delete_user_policy(UserName=ann.user, PolicyName="write"), ann.allow),
         "tag": (

@@ -27,7 +27,7 @@ from support.findings import wait_for_finding, wait_for_no_finding
 from support.marks import LONG
 from support.node import START_SECONDS, Node, executable, new_name, new_value, with_options
 from support.operator import conclave, refusal
-from support.release import previous
+from support.release import previous_executable
 from support.seals import open_node, operator, wait_until
 from support.waiting import wait_for
 from test_ops import is_healthy
@@ -40,8 +40,8 @@ pytestmark = [
 DAY = 86_400
 
 
-def launch(node: Node, *, days: int = 0, wait: bool = True) -> None:
-    """Starts the node with a fake clock that `jump` can move."""
+def start_with_fake_clock(node: Node, *, days: int = 0, wait: bool = True) -> None:
+    """Starts the node with a fake clock that `jump_clock` can move."""
     clock = Clock(node.directory / "clock")
     clock.jump(days * DAY)
     # Start through `env`: libfaketime relocates the environment of the first program that loads it, and Swift's runtime
@@ -49,7 +49,7 @@ def launch(node: Node, *, days: int = 0, wait: bool = True) -> None:
     node.start(same_port=True, environment=clock.environment(), through=["env"], wait=wait)
 
 
-def jump(node: Node, days: int) -> None:
+def jump_clock(node: Node, days: int) -> None:
     """Offsets the node's clock by `days` from real time, and waits until the node reports the new time."""
     write_whole(node.directory / "clock", f"{days * DAY:+d}\n")
 
@@ -62,26 +62,26 @@ def jump(node: Node, days: int) -> None:
 
 @contextmanager
 def skewed_clock(node: Node, days: int) -> Iterator[None]:
-    jump(node, days)
+    jump_clock(node, days)
     try:
         yield
     finally:
-        jump(node, 0)
+        jump_clock(node, 0)
         # After a backward jump the node's timers would stall for days (see `Clock`), so restart it.
         if days < 0:
             node.kill()
-            launch(node)
+            start_with_fake_clock(node)
 
 
 @contextmanager
-def running(directory, count: int) -> Iterator[Cluster]:
+def running_cluster(directory, count: int) -> Iterator[Cluster]:
     cluster = Cluster(directory, options=audit.AUDITED)
     try:
         cluster.start(count)
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
-            launch(node)
+            start_with_fake_clock(node)
         cluster.wait_until_healthy()
         yield cluster
     finally:
@@ -90,7 +90,7 @@ def running(directory, count: int) -> Iterator[Cluster]:
 
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("cluster"), 3) as made:
+    with running_cluster(tmp_path_factory.mktemp("cluster"), 3) as made:
         yield made
 
 
@@ -219,7 +219,7 @@ def test_node_started_with_a_wrong_clock_keeps_its_audit_files_and_membership(cl
     packed = wait_for(lambda: set((node.data / "audit").glob("*.packed")), START_SECONDS, "a compressed audit file")
     assert node.stop() == 0
     log = logged_since(node)
-    launch(node, days=500, wait=False)
+    start_with_fake_clock(node, days=500, wait=False)
     try:
         wait_for((node.data / "address").exists, START_SECONDS, "the node to listen")
         assert ssl.cert_time_to_seconds(served_certificate(node)["notAfter"]) < time.time() + 91 * DAY
@@ -233,7 +233,7 @@ def test_node_started_with_a_wrong_clock_keeps_its_audit_files_and_membership(cl
         assert not is_healthy(node)
     finally:
         node.kill()
-        launch(node)
+        start_with_fake_clock(node)
     assert packed <= set((node.data / "audit").glob("*.packed"))
     cluster.wait_until_healthy()
 
@@ -269,7 +269,7 @@ def test_node_opened_with_its_clock_ahead_still_obeys_a_later_close(cluster):
     assert node.stop() == 0
     # Write the file that `operator open` would leave if the clock were eight days ahead.
     (node.data / "closing").write_text(f"conclave-closing-1 open {int(time.time() + 8 * DAY) * 1000}\n")
-    launch(node)
+    start_with_fake_clock(node)
     wait_for(
         lambda: int((node.data / "closing").read_text().split()[2]) <= time.time() * 1000,
         30,
@@ -280,14 +280,14 @@ def test_node_opened_with_its_clock_ahead_still_obeys_a_later_close(cluster):
     for other in (leader, second):
         wait_until(other, "closed")
         open_node(other)
-    launch(node, wait=False)
+    start_with_fake_clock(node, wait=False)
     wait_until(node, "closed")
     open_node(node)
 
 
 @LONG
 def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_path):
-    with running(tmp_path, 2) as pair:
+    with running_cluster(tmp_path, 2) as pair:
         right, wrong = pair.nodes
         name = new_name()
         right.client().create_secret(Name=name, SecretString=new_value())
@@ -303,13 +303,13 @@ def test_two_nodes_with_different_clocks_serve_reads_and_report_the_dispute(tmp_
 
 @LONG
 def test_nodes_of_the_previous_release_count_in_clock_comparisons(tmp_path):
-    old = previous("--0.8")
+    old = previous_executable("--0.8")
     cluster = Cluster(tmp_path, binary=old)
     try:
         new = cluster.start().nodes[0]
         new.kill()
         new.binary = executable()
-        launch(new)
+        start_with_fake_clock(new)
         cluster.wait_until_healthy()
         new.client().create_secret(Name=new_name(), SecretString=new_value())
         lead = ("cluster", "transfer-leader", "--to", cluster.number(new), "--data-dir", new.data)

@@ -32,11 +32,11 @@ class Balancer(ThreadingTCPServer):
         self.server_close()
 
     @property
-    def serving(self) -> Any:
+    def running_node(self) -> Any:
         return next(node for node in self.cluster.nodes if node.is_running)
 
     def finish_request(self, client: Any, _: Any) -> None:
-        with suppress(OSError, StopIteration), socket.create_connection(("127.0.0.1", self.serving.port)) as node:
+        with suppress(OSError, StopIteration), socket.create_connection(("127.0.0.1", self.running_node.port)) as node:
             other = {client: node, node: client}
             for each in other:
                 each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

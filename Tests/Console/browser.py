@@ -98,16 +98,16 @@ class Console:
         tab._attach(page or self.context.new_page())
         return tab
 
-    def stored(self) -> dict | None:
+    def stored_session(self) -> dict | None:
         return self.page.evaluate(READ_SESSION)
 
-    def stays(self) -> None:
+    def keep_alive(self) -> None:
         """Keeps the session active: presses a key, and waits until that activity is stored where all tabs can
         see it.
         """
-        before = self.stored()["record"]["usedAt"]
+        before = self.stored_session()["record"]["usedAt"]
         self.page.keyboard.press("Shift")
-        wait_for(lambda: self.stored()["record"]["usedAt"] > before, 30, "the key press to be stored")
+        wait_for(lambda: self.stored_session()["record"]["usedAt"] > before, 30, "the key press to be stored")
 
     def last_call(self) -> Callable[[Node], str]:
         """Returns a function that replays the last GetSecretValue against a given node and returns "ok" or the error
@@ -125,37 +125,37 @@ class Console:
         self.page.goto(f"{self.node.endpoint}/console{fragment(address, query)}")
         return self
 
-    def offer(self, key: dict | None = None) -> None:
+    def submit_sign_in(self, key: dict | None = None) -> None:
         """Submits the sign-in form with `key` (by default the root key), without waiting for the result."""
         key = key or {"AccessKeyId": self.node.access_key_id, "SecretAccessKey": self.node.secret_access_key}
         self.enter("Access key ID", key["AccessKeyId"])
         self.enter("Secret access key", key["SecretAccessKey"])
         if "SessionToken" in key:
-            self.unfold("I have temporary credentials")
+            self.expand("I have temporary credentials")
             self.enter("Session token", key["SessionToken"])
         self.press("Sign in")
 
     def sign_in(self, key: dict | None = None) -> Console:
-        self.offer(key)
-        self.page.locator("main:not(.gate) h1").wait_for()
+        self.submit_sign_in(key)
+        self.page.locator("main:not(.proxy) h1").wait_for()
         return self
 
     def go(self, *address: str, **query: str) -> None:
         """Navigates by changing the URL fragment, as the address bar does."""
         self.page.evaluate(NAVIGATE, fragment(address, query))
-        self.front.wait_for()
+        self.active_area.wait_for()
 
     def back(self) -> None:
         self.page.evaluate("() => new Promise(done => { onhashchange = () => done(); history.back() })")
-        self.front.wait_for()
+        self.active_area.wait_for()
 
     @property
-    def front(self) -> Locator:
+    def active_area(self) -> Locator:
         """The topmost open dialog, or else the page. Matches only once no element is busy."""
         return self.page.locator("body:not(:has([aria-busy])), body:not(:has([aria-busy])) dialog[open]").last
 
     def control(self, name: str, role: str = "button") -> Locator:
-        return self.front.get_by_role(role, name=name, exact=True)
+        return self.active_area.get_by_role(role, name=name, exact=True)
 
     def press(self, *names: str) -> None:
         for name in names:
@@ -169,11 +169,11 @@ class Console:
     def tick(self, name: str) -> None:
         self._use(self.control(name, "checkbox"), "Space")
 
-    def unfold(self, name: str) -> None:
-        self._use(self.front.locator("summary", has_text=name), "Enter")
+    def expand(self, name: str) -> None:
+        self._use(self.active_area.locator("summary", has_text=name), "Enter")
 
     def enter(self, label: str, text: str) -> None:
-        field = self.front.get_by_label(label, exact=True)
+        field = self.active_area.get_by_label(label, exact=True)
         if not self.by_keyboard:
             return field.fill(text)
         self._use(field, "Control+a")
@@ -201,29 +201,29 @@ class Console:
                 self.page.keyboard.press(step)
         raise AssertionError(f"the Tab key does not reach {control}")
 
-    # Asserts that `front` contains each of the texts.
-    def sees(self, *texts: Any) -> None:
+    # Asserts that `active_area` contains each of the texts.
+    def assert_text(self, *texts: Any) -> None:
         for text in texts:
-            expect(self.front).to_contain_text(text)
+            expect(self.active_area).to_contain_text(text)
 
-    # Asserts that `front` does not contain the text.
-    def misses(self, text: str) -> None:
-        expect(self.front).not_to_contain_text(text)
+    # Asserts that `active_area` does not contain the text.
+    def assert_no_text(self, text: str) -> None:
+        expect(self.active_area).not_to_contain_text(text)
 
-    def lacks(self, name: str, right: str, role: str = "button") -> None:
+    def assert_disabled(self, name: str, right: str, role: str = "button") -> None:
         """Asserts that the control is disabled and names `right` as the missing permission."""
         expect(self.control(name, role)).to_have_attribute("aria-disabled", "true")
         expect(self.control(name, role)).to_have_accessible_description(f"You need the right {right}.")
 
     def row(self, text: str) -> Locator:
-        return self.front.get_by_role("row").filter(has_text=text)
+        return self.active_area.get_by_role("row").filter(has_text=text)
 
     # Asserts that the links in the table are exactly `names`, in order.
-    def lists(self, names: list[str]) -> None:
-        expect(self.front.locator("tbody a")).to_have_text(names)
+    def assert_rows(self, names: list[str]) -> None:
+        expect(self.active_area.locator("tbody a")).to_have_text(names)
 
     def clipboard(self) -> str:
-        self.sees("Copied.")
+        self.assert_text("Copied.")
         return self.page.evaluate("() => navigator.clipboard.readText()")
 
 

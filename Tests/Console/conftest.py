@@ -56,7 +56,7 @@ def iam(node):
 
 
 @pytest.fixture
-def revive(cluster):
+def restart_nodes(cluster):
     def start_all():
         for node in cluster.nodes:
             if not node.is_running:

@@ -1,6 +1,6 @@
 """Accessibility and layout checks: axe-core finds no violation in either theme, and nothing overflows the window.
 
-With CONCLAVE_SCREENSHOTS=FOLDER, `check` also saves a screenshot for each width and theme.
+With CONCLAVE_SCREENSHOTS=FOLDER, `check_accessibility` also saves a screenshot for each width and theme.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ TOO_WIDE = """() => [...document.querySelectorAll("html, dialog, .card")]
     .filter(box => box.scrollWidth > box.clientWidth).map(box => box.textContent.slice(0, 40))"""
 
 
-def check(console: Console, title: str) -> None:
+def check_accessibility(console: Console, title: str) -> None:
     page = console.page
-    console.front.wait_for()
+    console.active_area.wait_for()
     if page.evaluate("() => !window.axe"):
         page.evaluate(Axe().axe_script)
     for width, theme, rules in (

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from support.functions import Turn, register
+from support.functions import Invocation, register
 from support.node import Node, new_value
 
 
@@ -23,7 +23,7 @@ def own_node(directory: Path) -> Iterator[Node]:
         node.end()
 
 
-def begin(node: Node, secret: str, function: str | None = None, expression: str = "rate(30 days)") -> str:
+def begin_rotation(node: Node, secret: str, function: str | None = None, expression: str = "rate(30 days)") -> str:
     """Creates a secret and starts a rotation whose first step waits for the test to act as the runner. Returns the
     function's ARN.
     """
@@ -35,6 +35,6 @@ def begin(node: Node, secret: str, function: str | None = None, expression: str 
     return function
 
 
-def finish(node: Node, function: str, value: str = "rotated", steps: int = 4) -> None:
+def finish_rotation(node: Node, function: str, value: str = "rotated", steps: int = 4) -> None:
     for _ in range(steps):
-        Turn(node, function).work(value).end()
+        Invocation(node, function).perform_step(value).end()

@@ -5,10 +5,10 @@ import re
 
 import pytest
 from botocore.exceptions import ClientError
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.marks import LONG
 from support.node import ACCOUNT
@@ -42,33 +42,33 @@ def test_new_user_gets_a_policy_and_an_access_key(console, node, sm, iam, name):
     console.press("Save")
     console.enter("Name of a secret", name)
     console.press("Check")
-    console.sees("Allowed.")
+    console.assert_text("Allowed.")
 
     console.press("Write a policy")
     console.enter("Name", "Reader")
     console.enter("Policy", document("*", Resource="*"))
     console.press("Save")
-    console.sees("has a policy reader already")
+    console.assert_text("has a policy reader already")
     console.press("Cancel")
     expect(console.row("reader")).to_contain_text(f"Allow GetSecretValue on {name}")
 
     console.press("Create access key")
-    console.sees("Copy the secret now")
+    console.assert_text("Copy the secret now")
     for _ in range(2):
         console.page.keyboard.press("Escape")
     console.press("Copy secret", "Close")
     key = {"SecretAccessKey": console.page.evaluate("() => navigator.clipboard.readText()")}
     key_id = key["AccessKeyId"] = console.row("Never").locator("code").inner_text()
-    client = as_somebody(node, key)
+    client = client_with_credentials(node, key)
     assert client.get_secret_value(SecretId=name)["SecretString"] == "read"
     console.press(f"Deactivate {key_id}", "Deactivate")
-    console.sees("Inactive")
+    console.assert_text("Inactive")
     with pytest.raises(ClientError, match="UnrecognizedClient"):
         client.get_secret_value(SecretId=name)
     console.press("Add to a group")
     console.enter("Group", name)
     console.press("Add")
-    console.lists([name])
+    console.assert_rows([name])
 
 
 @LONG
@@ -83,16 +83,16 @@ def test_user_page_shows_policies_inherited_from_groups(console, iam, name):
     odd = document("s3:*", Effect="Deny", Resource=f"arn:aws:s3:::{MARKUP}")
     iam.put_group_policy(GroupName=f"{name}-team", PolicyName="odd", PolicyDocument=odd)
     iam.attach_group_policy(GroupName=f"{name}-team", PolicyArn="arn:aws:iam::aws:policy/SecretsManagerReadWrite")
-    console.load("access", "users", name).sign_in().sees("Nothing is allowed")
+    console.load("access", "users", name).sign_in().assert_text("Nothing is allowed")
     console.press("Add to a group")
     console.enter("Group", f"{name}-team")
     console.press("Add")
     expect(console.row("read-dev")).to_contain_text(f"Inline, through the group {name}-team")
     expect(console.row("SecretsManagerReadWrite")).to_contain_text(f"Attached, through the group {name}-team")
     expect(console.row("read-dev")).to_contain_text("Allow GetSecretValue on everything")
-    console.sees(f"Deny s3:* on arn:aws:s3:::{MARKUP}")
+    console.assert_text(f"Deny s3:* on arn:aws:s3:::{MARKUP}")
     expect(console.row("through the group").get_by_role("button")).to_have_count(0)
-    console.misses("Nothing is allowed")
+    console.assert_no_text("Nothing is allowed")
     console.row("read-dev").get_by_role("link").click()
     expect(console.control(f"{name}-team", "heading")).to_be_visible()
 
@@ -103,7 +103,7 @@ def test_last_use_of_an_access_key_is_shown(window, fresh_node):
     iam = fresh_node.client(service="iam")
     iam.create_user(UserName="ann")
     key = iam.create_access_key(UserName="ann")["AccessKey"]
-    as_somebody(fresh_node, key, "sts").get_caller_identity()
+    client_with_credentials(fresh_node, key, "sts").get_caller_identity()
     wait_for(
         lambda: "LastUsedDate" in iam.get_access_key_last_used(AccessKeyId=key["AccessKeyId"])["AccessKeyLastUsed"],
         90,
@@ -112,7 +112,7 @@ def test_last_use_of_an_access_key_is_shown(window, fresh_node):
     console = window(fresh_node).load("access").sign_in()
     expect(console.row("ann").locator("[data-label='Last used'] time")).to_be_visible()
     console.follow("ann")
-    console.sees(f"sts in {fresh_node.region}")
+    console.assert_text(f"sts in {fresh_node.region}")
 
 
 @LONG
@@ -124,21 +124,21 @@ def test_managed_policy_is_edited_attached_to_a_role_and_detached(console, iam, 
         "Policy", document("secretsmanager:DescribeSecret", Resource="arn:aws:secretsmanager:*:*:secret:<a&b>+100%")
     )
     console.press("Save")
-    console.sees("<a&b>+100%", "v1")
+    console.assert_text("<a&b>+100%", "v1")
     for _ in range(3):
         iam.create_policy_version(PolicyArn=arn, PolicyDocument=document("kms:Decrypt", Resource="*"))
     console.press("Edit policy")
-    console.sees("Delete an older version")
+    console.assert_text("Delete an older version")
     console.press("Close")
     console.go("access", "roles")
     create(console, "role", name, **{"User, role or account": ACCOUNT})
     console.press("Attach a policy")
     console.enter("ARN of the policy", arn)
     console.press("Attach")
-    console.lists([name])
+    console.assert_rows([name])
     assert iam.get_policy(PolicyArn=arn)["Policy"]["AttachmentCount"] == 1
     console.press(f"Detach {name}", "Detach", "Delete role", "Delete")
-    console.sees("The role is deleted")
+    console.assert_text("The role is deleted")
     with pytest.raises(ClientError, match="NoSuchEntity"):
         iam.get_role(RoleName=name)
 
@@ -152,14 +152,14 @@ def test_user_list_searches_substrings_and_loads_details_only_for_the_visible_pa
     iam.add_user_to_group(GroupName=f"team-{name}", UserName=names[21])
     key = iam.create_access_key(UserName=names[21])["AccessKey"]["AccessKeyId"]
     iam.update_access_key(UserName=names[21], AccessKeyId=key, Status="Inactive")
-    console.load("access", "users", q=name[3:].upper()).sign_in().lists(names[:20])
+    console.load("access", "users", q=name[3:].upper()).sign_in().assert_rows(names[:20])
     assert sum("Action=ListAccessKeys" in (request.post_data or "") for request in console.requests) == 20
     console.enter("Search users", names[21][3:])
-    console.lists([names[21], f"team-{name}"])
+    console.assert_rows([names[21], f"team-{name}"])
     expect(console.row(names[21])).to_contain_text("New, inactiveNever")
     assert re.search(r"#/access/users\?search=[0-9a-f]{8}$", console.page.url)
     console.enter("Search users", MARKUP)
-    console.sees("No user matches.")
+    console.assert_text("No user matches.")
 
 
 def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
@@ -171,7 +171,7 @@ def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
     me = key["UserName"]
     key_id = key["AccessKeyId"]
     iam.create_role(RoleName=name, AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT}))
-    console.load("access", "users", q=me).sign_in(key).lacks("Create user", "iam:CreateUser")
+    console.load("access", "users", q=me).sign_in(key).assert_disabled("Create user", "iam:CreateUser")
     expect(console.row(me)).to_contain_text("Needs iam:ListGroupsForUser")
     console.follow(me)
     for label, action in {
@@ -186,12 +186,12 @@ def test_disabled_buttons_name_the_missing_permission(console, iam, user, name):
         f"Delete {key_id}": "DeleteAccessKey",
         "Check": "SimulatePrincipalPolicy",
     }.items():
-        console.lacks(label, f"iam:{action}")
+        console.assert_disabled(label, f"iam:{action}")
     console.press("Open work")
-    console.lacks("Save", "iam:PutUserPolicy")
+    console.assert_disabled("Save", "iam:PutUserPolicy")
     console.press("Cancel")
     console.go("access", "roles", name)
-    console.lacks("Edit trust policy", "iam:UpdateAssumeRolePolicy")
+    console.assert_disabled("Edit trust policy", "iam:UpdateAssumeRolePolicy")
 
 
 @pytest.fixture
@@ -204,7 +204,7 @@ def provider(node, tmp_path):
 
 def sign_in_by_key(console, key=None):
     """Signs in with an access key. That form is collapsed while OIDC sign-in is enabled."""
-    console.unfold("Use an access key")
+    console.expand("Use an access key")
     return console.sign_in(key)
 
 
@@ -216,7 +216,7 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     console.enter("Group", "支払${x}")
     console.tick("Require a second factor")
     console.press("Add to the policy", "Create")
-    console.sees("The role is created")
+    console.assert_text("The role is created")
     again = conclave(
         "sign-in",
         "grant",
@@ -241,16 +241,16 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
     auditor = sign_in_by_key(
         window().load("access", "sessions"), user(document("conclave:ListSignInSessions", Resource="*"))
     )
-    auditor.lacks(f"End sessions of {bob}", "conclave:EndSignInSessions")
+    auditor.assert_disabled(f"End sessions of {bob}", "conclave:EndSignInSessions")
 
     console.go("access", "sessions", q=name)
-    console.sees("3 sessions", "Second factor", "command line from 127.0.0.1", ann)
+    console.assert_text("3 sessions", "Second factor", "command line from 127.0.0.1", ann)
     console.enter("Search people", f"ANN-{name[-8:]}")
-    console.sees("2 sessions")
+    console.assert_text("2 sessions")
     console.press(f"End sessions of {console.row(ann).locator('strong').inner_text()}")
-    console.sees("This ends 2 sessions")
+    console.assert_text("This ends 2 sessions")
     console.press("End sessions")
-    console.sees("The sessions have ended", "Nobody matches")
+    console.assert_text("The sessions have ended", "Nobody matches")
     assert [outcome(login.client("sts").get_caller_identity) for login in logins] == [
         "InvalidClientTokenId",
         "InvalidClientTokenId",
@@ -260,9 +260,9 @@ def test_form_grants_a_role_to_a_group_and_sessions_can_be_ended(console, node, 
 
 @LONG
 def test_folder_reader_sees_the_permissions_that_the_lists_need(console, reader):
-    console.load("access").sign_in(reader("prod/shop/")).sees("for iam:ListUsers")
+    console.load("access").sign_in(reader("prod/shop/")).assert_text("for iam:ListUsers")
     console.follow("Signed in")
-    console.sees("for conclave:ListSignInSessions")
+    console.assert_text("for conclave:ListSignInSessions")
 
 
 @LONG
@@ -290,7 +290,7 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
         sign_in(node, provider, each, "billing")
 
     console = sign_in_by_key(window().load("access", "users", q="billing"))
-    check(console, "users")
+    check_accessibility(console, "users")
     for kind, name in (
         ("users", "billing-ann"),
         ("groups", "billing-team"),
@@ -298,26 +298,26 @@ def test_accessibility_and_layout(window, node, iam, sm, provider):
         ("roles", "billing"),
     ):
         console.go("access", kind, name)
-        check(console, f"one-of-{kind}")
+        check_accessibility(console, f"one-of-{kind}")
     console.press("Edit trust policy")
     console.enter(
-        "Policy", console.front.get_by_label("Policy", exact=True).input_value().replace('"Allow",', '"Allow"')
+        "Policy", console.active_area.get_by_label("Policy", exact=True).input_value().replace('"Allow",', '"Allow"')
     )
-    console.sees("A comma is missing")
-    check(console, "policy-error")
+    console.assert_text("A comma is missing")
+    check_accessibility(console, "policy-error")
     console.press("Cancel")
     console.go("access", "roles")
-    check(console, "roles")
+    check_accessibility(console, "roles")
     console.press("Create role")
-    check(console, "new-role")
+    check_accessibility(console, "new-role")
     console.press("Cancel")
     console.follow("Signed in")
-    check(console, "signed-in")
+    check_accessibility(console, "signed-in")
     console.press("End sessions of tom.berg@example.org")
-    check(console, "end-sessions")
+    check_accessibility(console, "end-sessions")
     console.press("Cancel")
     console.go("secrets", "prod/billing/database", "permissions")
-    check(console, "permissions")
+    check_accessibility(console, "permissions")
     console.press("Grant access")
-    console.unfold("Show the policy")
-    check(console, "grant")
+    console.expand("Show the policy")
+    check_accessibility(console, "grant")

@@ -13,10 +13,10 @@ from types import SimpleNamespace
 
 import pytest
 from botocore.exceptions import ClientError
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import new_name, with_options
 from support.operator import conclave
@@ -55,7 +55,7 @@ def search(node, **members):
 
 
 @pytest.fixture(scope="module")
-def shop(cluster, node, sm, iam):
+def sample_records(cluster, node, sm, iam):
     """Creates audit records: Ann reads `db` through each node, is denied `card`, and requests a secret that does not
     exist.
     """
@@ -71,68 +71,68 @@ def shop(cluster, node, sm, iam):
     )
     key = iam.create_access_key(UserName=ann)["AccessKey"]
     for each in cluster.nodes:
-        as_somebody(each, key, "secretsmanager").get_secret_value(SecretId=db)
+        client_with_credentials(each, key, "secretsmanager").get_secret_value(SecretId=db)
     for name in (card, f"{db}2"):
-        assert_refused(as_somebody(node, key, "secretsmanager").get_secret_value, SecretId=name)
+        assert_refused(client_with_credentials(node, key, "secretsmanager").get_secret_value, SecretId=name)
     return SimpleNamespace(folder=folder, ann=ann, db=db, card=card, arn=arn)
 
 
 def actions(console):
-    return expect(console.front.locator('td[data-label="Action"]'))
+    return expect(console.active_area.locator('td[data-label="Action"]'))
 
 
-def exported(console, label="Download"):
+def download_export(console, label="Download"):
     with console.page.expect_download() as download:
         console.press(label)
     return download.value.suggested_filename, Path(download.value.path()).read_bytes().decode("utf-8-sig")
 
 
-def test_each_filter_narrows_the_search_and_persists_in_the_url(console, shop):
+def test_each_filter_narrows_the_search_and_persists_in_the_url(console, sample_records):
     console.load("audit").sign_in()
-    console.enter("Secret", f"{shop.folder}/*")
+    console.enter("Secret", f"{sample_records.folder}/*")
     console.press("Search")
-    console.sees("7 matches, 1 denied")
-    console.enter("Person", shop.ann.upper())
+    console.assert_text("7 matches, 1 denied")
+    console.enter("Person", sample_records.ann.upper())
     console.press("Search")
     actions(console).to_have_text(["GetSecretValue"] * 5)
     console.choose("Outcome", "Failed")
-    expect(console.row(f"{shop.db}2")).to_contain_text("ResourceNotFound")
+    expect(console.row(f"{sample_records.db}2")).to_contain_text("ResourceNotFound")
     console.choose("Outcome", "OK")
     console.choose("Period", "Last hour")
     console.enter("Action", "get-secret-value")
     console.press("Search")
-    console.sees("3 matches since", "Matches per minute")
+    console.assert_text("3 matches since", "Matches per minute")
     console.page.reload()
-    console.sees("3 matches since", "Matches per minute")
-    expect(console.control("Person", "textbox")).to_have_value(shop.ann.upper())
+    console.assert_text("3 matches since", "Matches per minute")
+    expect(console.control("Person", "textbox")).to_have_value(sample_records.ann.upper())
     console.enter("Action", "GetSecretValu")
     console.press("Search")
-    console.sees("No record matches", "Did you mean GetSecretValue?")
+    console.assert_text("No record matches", "Did you mean GetSecretValue?")
 
 
 @LONG
-def test_the_chart_has_a_table_and_zooms_in(console, shop):
-    console.load("audit", person=shop.ann).sign_in()
-    expect(console.front.get_by_role("img", name="Chart of the matches per 3 hours")).to_be_visible()
-    console.unfold("Show as a table")
+def test_the_chart_has_a_table_and_zooms_in(console, sample_records):
+    console.load("audit", person=sample_records.ann).sign_in()
+    expect(console.active_area.get_by_role("img", name="Chart of the matches per 3 hours")).to_be_visible()
+    console.expand("Show as a table")
     matches, denied = (
-        console.front.locator(f'td[data-label="{title}"]').all_inner_texts() for title in ("Matches", "Denied")
+        console.active_area.locator(f'td[data-label="{title}"]').all_inner_texts() for title in ("Matches", "Denied")
     )
     assert (sum(map(int, matches)), sum(map(int, denied))) == (5, 1)
     if not console.by_keyboard:
-        check(console, "audit-numbers")
-    console.press(console.front.get_by_role("button", name="Zoom in").first.get_attribute("aria-label"))
-    console.sees("Matches per 5 minutes")
+        check_accessibility(console, "audit-numbers")
+    console.press(console.active_area.get_by_role("button", name="Zoom in").first.get_attribute("aria-label"))
+    console.assert_text("Matches per 5 minutes")
     actions(console).to_have_count(int(matches[0]))
     assert re.search(r"since=20.*&until=20", console.page.url)
     console.control("From", "textbox").fill("2001-01-01T00:00")
     console.control("To", "textbox").fill("2001-01-02T00:00")
     console.page.keyboard.press("Enter")
-    console.sees("0 matches from 1 Jan 2001, 00:00:00 to 2 Jan 2001")
+    console.assert_text("0 matches from 1 Jan 2001, 00:00:00 to 2 Jan 2001")
     console.go("audit", since="soon")
-    console.sees("“soon” is not a time")
+    console.assert_text("“soon” is not a time")
     console.go("audit", outcome="fine")
-    console.sees("'fine' is not an outcome")
+    console.assert_text("'fine' is not an outcome")
 
 
 @LONG
@@ -143,9 +143,9 @@ def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, us
             [f"secretsmanager:{each}" for each in ("DescribeSecret", "GetSecretValue", "PutSecretValue")], Resource="*"
         )
     )
-    session = as_somebody(node, key, "sts").get_session_token()["Credentials"]
-    as_somebody(node, session, "secretsmanager").describe_secret(SecretId=name)
-    with user_agent(as_somebody(node, session, "secretsmanager"), BROWSER) as poser:
+    session = client_with_credentials(node, key, "sts").get_session_token()["Credentials"]
+    client_with_credentials(node, session, "secretsmanager").describe_secret(SecretId=name)
+    with user_agent(client_with_credentials(node, session, "secretsmanager"), BROWSER) as poser:
         poser.describe_secret(SecretId=name)
         poser.get_secret_value(SecretId=name)
         poser.put_secret_value(SecretId=name, SecretString="y")
@@ -155,25 +155,25 @@ def test_posing_as_the_console_hides_only_harmless_lookups(console, node, sm, us
     actions(console).to_have_text(
         ["DescribeSecret", "ListSecretVersionIds", "PutSecretValue", "GetSecretValue", "DescribeSecret"]
     )
-    console.sees("5 matches", "Hidden: 1 look-up by the console")
+    console.assert_text("5 matches", "Hidden: 1 look-up by the console")
     console.tick("Show the console's own look-ups")
-    console.sees("6 matches")
-    console.misses("Hidden:")
+    console.assert_text("6 matches")
+    console.assert_no_text("Hidden:")
     assert "lookups=shown" in console.page.url
 
 
 @LONG
-def test_one_click_explains_a_refusal(console, node, iam, user, shop):
+def test_one_click_explains_a_refusal(console, node, iam, user, sample_records):
     key = user(document(["secretsmanager:BatchGetSecretValue"], Resource="*"))
     who = key["UserName"]
-    client = as_somebody(node, key, "secretsmanager")
-    assert_refused(client.describe_secret, SecretId=shop.db + "-unknown")
+    client = client_with_credentials(node, key, "secretsmanager")
+    assert_refused(client.describe_secret, SecretId=sample_records.db + "-unknown")
     other = new_name("explained-")
     node.client().create_secret(Name=other, SecretString="x")
     assert client.batch_get_secret_value(SecretIdList=[other])["Errors"]
     console.load("audit", person=who, outcome="denied").sign_in()
     console.press(f"Explain DescribeSecret by {who}")
-    console.sees(
+    console.assert_text(
         "not authorized to perform: secretsmanager:DescribeSecret",
         "The current policies deny this.",
         "What would change the answer",
@@ -184,7 +184,7 @@ def test_one_click_explains_a_refusal(console, node, iam, user, shop):
         UserName=who, PolicyName="more", PolicyDocument=document(["secretsmanager:GetSecretValue"], Resource="*")
     )
     console.press(f"Explain BatchGetSecretValue by {who}")
-    console.sees("The current policies allow this.", other)
+    console.assert_text("The current policies allow this.", other)
 
 
 def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name):
@@ -194,8 +194,8 @@ def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name
             assert_refused(client.describe_secret, SecretId=f"={name}")
     console.load("audit", secret=f"={name}").sign_in()
     console.press("Export CSV")
-    console.sees("up to 10,000 records", "The file has 8 records")
-    _, text = exported(console)
+    console.assert_text("up to 10,000 records", "The file has 8 records")
+    _, text = download_export(console)
     rows = list(csv.DictReader(io.StringIO(text)))[::-1]
     assert [row["user_agent"] for row in rows] == [
         "'=1+1",
@@ -212,28 +212,28 @@ def test_export_escapes_formulas_and_the_page_escapes_markup(console, node, name
     }
     assert not [cell for cell in re.split(r"[,;\t\r\n]", text) if cell.lstrip('" ').startswith(tuple("=+-@"))]
     console.press("Close")
-    console.front.get_by_role("button", name="Details").first.click()
-    console.sees(MARKUP)
+    console.active_area.get_by_role("button", name="Details").first.click()
+    console.assert_text(MARKUP)
     console.go("audit", action=MARKUP)
-    console.sees(f"'{MARKUP}' is not an action")
+    console.assert_text(f"'{MARKUP}' is not an action")
 
 
 @LONG
-def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, reader, shop):
-    console.load("secrets", shop.db).sign_in().follow("Activity")
+def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, reader, sample_records):
+    console.load("secrets", sample_records.db).sign_in().follow("Activity")
     actions(console).to_have_text(["GetSecretValue"] * 3 + ["CreateSecret"])
     console.enter("Person", "root")
     console.press("Search")
-    console.sees("1 match since")
+    console.assert_text("1 match since")
     assert console.page.url.endswith("/activity?person=root")
 
     key = user(document(["cloudtrail:LookupEvents", "secretsmanager:DescribeSecret"], Resource="*"))
-    limited = window(by_keyboard=console.by_keyboard).load("secrets", shop.card, "activity").sign_in(key)
-    limited.sees("Filters and the chart need the right conclave:SearchAuditRecords", "Hidden: ")
+    limited = window(by_keyboard=console.by_keyboard).load("secrets", sample_records.card, "activity").sign_in(key)
+    limited.assert_text("Filters and the chart need the right conclave:SearchAuditRecords", "Hidden: ")
     actions(limited).to_have_text(["GetSecretValue", "CreateSecret"])
-    limited.lacks(f"Explain GetSecretValue by {shop.ann}", "conclave:ExplainAccess")
+    limited.assert_disabled(f"Explain GetSecretValue by {sample_records.ann}", "conclave:ExplainAccess")
     limited.press("Export CSV")
-    assert [row["outcome"] for row in csv.DictReader(io.StringIO(exported(limited)[1]))] == ["denied", "ok"]
+    assert [row["outcome"] for row in csv.DictReader(io.StringIO(download_export(limited)[1]))] == ["denied", "ok"]
     limited.press("Close")
     limited.tick("Show the console's own look-ups")
     expect(limited.row("DescribeSecret").first).to_contain_text(key["UserName"])
@@ -243,40 +243,40 @@ def test_activity_tab_adapts_to_the_callers_permissions(console, window, user, r
 def test_folder_reader_sees_the_missing_permissions(console, sm, reader, name):
     sm.create_secret(Name=f"{name}/db", SecretString="x")
     console.load("secrets", f"{name}/db", "activity").sign_in(reader(f"{name}/"))
-    console.sees("cloudtrail:LookupEvents")
+    console.assert_text("cloudtrail:LookupEvents")
     console.go("audit")
-    console.sees("You are not allowed", "conclave:SearchAuditRecords")
+    console.assert_text("You are not allowed", "conclave:SearchAuditRecords")
     expect(console.control("Export CSV")).to_be_disabled()
 
 
 @LONG
 def test_the_page_says_when_the_trail_is_off(window, fresh_node):
     assert conclave("audit", "off", "--data-dir", fresh_node.data).returncode == 0
-    window(fresh_node).load("audit").sign_in().sees("The audit trail is off", "conclave audit on")
+    window(fresh_node).load("audit").sign_in().assert_text("The audit trail is off", "conclave audit on")
 
 
 @LONG
-def test_page_and_export_name_the_node_whose_records_are_missing(window, cluster, node, shop, revive):
+def test_page_and_export_name_the_node_whose_records_are_missing(window, cluster, node, sample_records, restart_nodes):
     lost = next(each for each in cluster.leader_and_others()[1] if each is not node)
     number = cluster.number(lost)
     lost.kill()
-    console = window().load("audit", person=shop.ann).sign_in()
-    console.sees(f"Records of node {number} may be missing", "At least")
+    console = window().load("audit", person=sample_records.ann).sign_in()
+    console.assert_text(f"Records of node {number} may be missing", "At least")
     console.press("Export CSV")
-    console.sees(f"Records of node {number} may be missing")
-    console.misses("every match")
-    assert exported(console)[0].endswith("-incomplete.csv")
+    console.assert_text(f"Records of node {number} may be missing")
+    console.assert_no_text("every match")
+    assert download_export(console)[0].endswith("-incomplete.csv")
 
 
 @LONG
-def test_counting_needs_a_start_time_and_adds_up_across_pages(node, shop):
+def test_counting_needs_a_start_time_and_adds_up_across_pages(node, sample_records):
     for members in (
         {"interval_seconds": 60},
         {"interval_seconds": 0, "since": "1h"},
         {"interval_seconds": 1, "since": "1h", "order": "follow"},
     ):
         assert search(node, **members)["__type"] == "InvalidRequestException"
-    query = {"principal": shop.ann, "since": "1d", "interval_seconds": 1, "limit": 1}
+    query = {"principal": sample_records.ann, "since": "1d", "interval_seconds": 1, "limit": 1}
     pages = [search(node, **query)]
     while "next_token" in pages[-1]:
         pages.append(search(node, **query, next_token=pages[-1]["next_token"]))
@@ -296,18 +296,18 @@ def test_the_count_and_the_export_state_their_limits(window, fresh_node):
     with ThreadPoolExecutor(20) as pool:
         list(pool.map(read, [2_510] * 20))
     console = window(fresh_node).load("audit", action="GetSecretValue", since="all").sign_in()
-    console.sees("At least", "are not counted yet", "Not fully counted")
-    check(console, "audit-partial")
-    while console.front.wait_for() or console.control("Count older records").count():
+    console.assert_text("At least", "are not counted yet", "Not fully counted")
+    check_accessibility(console, "audit-partial")
+    while console.active_area.wait_for() or console.control("Count older records").count():
         console.press("Count older records")
-    console.sees("50,200 matches")
-    console.misses("At least")
+    console.assert_text("50,200 matches")
+    console.assert_no_text("At least")
     console.press("Show older records")
     actions(console).to_have_count(50)
     console.press("Export CSV")
-    console.sees("More than 10,000 records match.")
-    check(console, "audit-export")
-    name, text = exported(console, "Download the newest 10,000 records")
+    console.assert_text("More than 10,000 records match.")
+    check_accessibility(console, "audit-export")
+    name, text = download_export(console, "Download the newest 10,000 records")
     assert (
         name.endswith("-newest-10000.csv")
         and len({row["event_id"] for row in csv.DictReader(io.StringIO(text))}) == 10_000
@@ -325,7 +325,7 @@ def test_accessibility_and_layout(window, fresh_node):
         iam.create_user(UserName=person)
         policy = document(["secretsmanager:GetSecretValue"], Resource=fresh_node.arn(f"{folder}*"))
         iam.put_user_policy(UserName=person, PolicyName="read", PolicyDocument=policy)
-        client = as_somebody(fresh_node, iam.create_access_key(UserName=person)["AccessKey"])
+        client = client_with_credentials(fresh_node, iam.create_access_key(UserName=person)["AccessKey"])
         for name in names * 30:
             with suppress(ClientError):
                 client.get_secret_value(SecretId=name)
@@ -333,17 +333,17 @@ def test_accessibility_and_layout(window, fresh_node):
     assert_refused(sm.describe_secret, SecretId="prod/payments/old")
     fresh_node.client(service="ssm").put_parameter(Name="/prod/shop/log-level", Value="info", Type="String")
     console = window(fresh_node).load("audit", since="all").sign_in()
-    check(console, "audit")
-    console.front.get_by_role("button", name="Explain").first.click()
-    console.sees("What would change the answer")
-    check(console, "audit-explain")
+    check_accessibility(console, "audit")
+    console.active_area.get_by_role("button", name="Explain").first.click()
+    console.assert_text("What would change the answer")
+    check_accessibility(console, "audit-explain")
     console.press("Close")
-    console.front.get_by_role("button", name="Details").first.click()
-    check(console, "audit-record")
+    console.active_area.get_by_role("button", name="Details").first.click()
+    check_accessibility(console, "audit-record")
     console.go("secrets", names[0], "activity")
     console.choose("Period", "Custom")
-    check(console, "activity")
+    check_accessibility(console, "activity")
     console.go()
     expect(
-        console.front.get_by_role("listitem").filter(has_text="PutParameter · root").get_by_role("link")
+        console.active_area.get_by_role("listitem").filter(has_text="PutParameter · root").get_by_role("link")
     ).to_have_text("/prod/shop/log-level")

@@ -2,7 +2,7 @@
 
 import re
 
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -15,28 +15,28 @@ MARKUP = "<img src=x onerror=alert(1)>"
 
 
 def diagram(console):
-    return console.front.get_by_role("img", name="Region ")
+    return console.active_area.get_by_role("img", name="Region ")
 
 
 def test_suggested_commands_work_on_a_node(console, node):
     def run():
-        words = console.front.locator("pre").inner_text().replace("/var/lib/conclave", str(node.data)).split()
+        words = console.active_area.locator("pre").inner_text().replace("/var/lib/conclave", str(node.data)).split()
         assert conclave(*words[1:]).returncode == 0
         return words
 
-    console.load("cluster").sign_in().sees("3 of 3 answer", "1 more node may be lost", "GiB", "days left")
+    console.load("cluster").sign_in().assert_text("3 of 3 answer", "1 more node may be lost", "GiB", "days left")
     expect(diagram(console)).to_have_accessible_name(re.compile(r"Leader\.( Node \d: Follower, In sync\.){2}"))
     console.press("How to test the seals")
     run()
     console.press("Close", "How to add a node")
-    console.sees("4 voting nodes", node.peer_address)
+    console.assert_text("4 voting nodes", node.peer_address)
     run()
     console.press("Close", "How to remove a node")
-    console.sees("2 voting nodes", "No further node may be lost", "conclave cluster remove --node")
+    console.assert_text("2 voting nodes", "No further node may be lost", "conclave cluster remove --node")
     console.press("Close", "How to move the leader")
     words = run()
     console.press("Close")
-    console.sees(f"Node {words[words.index('--to') + 1]}, term")
+    console.assert_text(f"Node {words[words.index('--to') + 1]}, term")
 
 
 @LONG
@@ -50,7 +50,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
         assert conclave(*words, "--data-dir", node.data).returncode == 0
 
     console = window(node).load("cluster").sign_in()
-    console.sees(
+    console.assert_text(
         "not all findings are known",
         "conclave cluster account set",
         "Seals protect all accounts",
@@ -62,17 +62,17 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
     operate("operator", "snapshot", "schedule", "--every", "6h")
     operate("operator", "seal", "add", "shares", "--count", "5", "--threshold", "3")
     operate("operator", "seal", "add", "file", tmp_path / f"{MARKUP}.key", "--name", "spare")
-    console.sees("The cluster is healthy", "Saved and tested", "Every 6 hours, keeps 14", MARKUP)
+    console.assert_text("The cluster is healthy", "Saved and tested", "Every 6 hours, keeps 14", MARKUP)
     expect(diagram(console)).to_have_accessible_name(re.compile(f"Node 1: Leader. {AWAY}: Up to date, Nothing waits"))
     expect(console.row("3 of 5")).to_contain_text("Every node")
     expect(console.row("spare")).to_contain_text("No failure reported")
-    check(console, "cluster-regions")
+    check_accessibility(console, "cluster-regions")
 
     # No changes are pending for the region, so its lag stays zero although it is down.
     regions.away.kill()
     (tmp_path / f"{MARKUP}.key").unlink()
     expect(console.row(AWAY)).to_contain_text(re.compile("(Has a problem|Does not answer).*0 s"))
-    console.sees("The cluster needs attention")
+    console.assert_text("The cluster needs attention")
     expect(diagram(console).locator(".good")).to_have_count(0)
     expect(console.row(AWAY)).to_contain_text("Does not answer")
     expect(console.row("spare")).to_contain_text("Fails on node 1")
@@ -82,7 +82,7 @@ def test_nothing_is_green_unless_it_is_known_to_be_good(window, tmp_path, reques
 
     expect(console.page.locator("main .good")).to_have_text("Saved and tested")
     node.kill()
-    console.sees("As it was on")
+    console.assert_text("As it was on")
     expect(console.page.locator("main .good")).to_have_count(0)
 
 
@@ -103,7 +103,7 @@ def test_only_a_reachable_region_is_shown_as_catching_up(window):
 def test_secret_finding_prevents_a_healthy_cluster_status(window, sm, name):
     sm.create_secret(Name=name, SecretString=new_value(), Tags=[{"Key": "conclave:expires", "Value": "2020-01-01"}])
     try:
-        window().load("cluster").sign_in().sees("The cluster needs attention", "The overview has")
+        window().load("cluster").sign_in().assert_text("The cluster needs attention", "The overview has")
     finally:
         sm.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
 
@@ -111,77 +111,77 @@ def test_secret_finding_prevents_a_healthy_cluster_status(window, sm, name):
 @LONG
 def test_missing_permissions_are_named(window, user, reader):
     console = window().load("cluster").sign_in(user(document("conclave:DescribeCluster", Resource="*")))
-    console.sees(
+    console.assert_text(
         "not all findings are known",
         "conclave:GetStatus",
         "conclave:DescribeBackups",
         "conclave:ListSeals",
         "3 of 3 answer",
     )
-    window().load("cluster").sign_in(reader("prod/shop/")).sees("conclave:DescribeCluster")
+    window().load("cluster").sign_in(reader("prod/shop/")).assert_text("conclave:DescribeCluster")
 
 
 @LONG
-def test_accessibility_and_layout(window, node, cluster, revive):
+def test_accessibility_and_layout(window, node, cluster, restart_nodes):
     console = window().load("cluster").sign_in()
-    check(console, "cluster")
+    check_accessibility(console, "cluster")
     console.press("How to remove a node")
-    check(console, "cluster-command")
+    check_accessibility(console, "cluster-command")
     console.press("Close")
     next(each for each in cluster.nodes if each is not node).kill()
-    console.sees("node-unreachable")
-    check(console, "cluster-degraded")
+    console.assert_text("node-unreachable")
+    check_accessibility(console, "cluster-degraded")
 
 
 @LONG
-def test_node_with_auditing_off_is_flagged(console, node, cluster, revive):
+def test_node_with_auditing_off_is_flagged(console, node, cluster, restart_nodes):
     other = next(each for each in cluster.nodes if each is not node)
     other.stop()
     other.start(same_port=True, options=["--audit", "false"])
     try:
-        console.load("cluster").sign_in().sees("Audit trail")
+        console.load("cluster").sign_in().assert_text("Audit trail")
         expect(console.page.get_by_text("Off", exact=True)).to_have_count(1)
     finally:
         other.stop()
 
 
 @LONG
-def test_console_degrades_and_recovers_as_nodes_are_killed(window, cluster, revive, sm, name):
+def test_console_degrades_and_recovers_as_nodes_are_killed(window, cluster, restart_nodes, sm, name):
     value = new_value()
     sm.create_secret(Name=name, SecretString=value)
     leader, (other, serving) = cluster.leader_and_others()
     console = window(serving).load("cluster").sign_in()
     leader.kill()
-    console.sees("needs attention", "2 of 3 answer", "No further node may be lost")
+    console.assert_text("needs attention", "2 of 3 answer", "No further node may be lost")
     expect(console.row(leader.host)).to_contain_text("Does not answer")
     expect(diagram(console)).to_have_accessible_name(re.compile("Does not answer, No link"))
 
     other.kill()
-    console.sees("The cluster has no majority", "1 of 3 answer", "It was last known to be current on")
+    console.assert_text("The cluster has no majority", "1 of 3 answer", "It was last known to be current on")
     expect(console.page.locator("main .good")).to_have_count(0)
     console.follow("Overview")
-    console.sees("no-majority", "1 of 3 answer")
+    console.assert_text("no-majority", "1 of 3 answer")
     expect(console.page.locator("main .good")).to_have_count(0)
     console.follow("Cluster")
     console.press("Sign out")
-    console.sign_in().sees("No majority of the nodes answers", "1 of 3 answer")
+    console.sign_in().assert_text("No majority of the nodes answers", "1 of 3 answer")
     for page, shown in (("Keys", "alias/aws/secretsmanager"), ("Secrets", "Last retrieved")):
         console.follow(page)
-        console.sees(shown)
+        console.assert_text(shown)
     console.go("keys", "alias/aws/secretsmanager")
     expect(console.page.locator("main .good")).to_have_css("--tone", "")
     console.go("secrets", name)
     console.press("Retrieve value")
-    console.sees(value)
+    console.assert_text(value)
     console.press("Delete secret", "Schedule deletion")
-    console.sees("Nothing was changed")
+    console.assert_text("Nothing was changed")
     console.press("Cancel")
 
     console.follow("Cluster")
-    console.sees("1 of 3 answer")
+    console.assert_text("1 of 3 answer")
     serving.kill()
-    console.sees("The connection to this node is lost", "As it was on", "1 of 3 answer")
+    console.assert_text("The connection to this node is lost", "As it was on", "1 of 3 answer")
     expect(console.page.locator(f"a[href='{other.endpoint}/console']")).to_be_visible()
-    revive()
-    console.sees("3 of 3 answer", "In sync")
+    restart_nodes()
+    console.assert_text("3 of 3 answer", "In sync")
     expect(console.page.locator(".outage")).to_be_empty()

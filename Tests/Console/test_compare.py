@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.functions import policy
@@ -42,7 +42,7 @@ def folders(sm):
 
 
 def assert_row(console, name, *cells):
-    row = console.front.get_by_role("row").filter(has=console.page.get_by_text(name, exact=True))
+    row = console.active_area.get_by_role("row").filter(has=console.page.get_by_text(name, exact=True))
     expect(row.locator("td")).to_contain_text([name, *cells])
 
 
@@ -55,14 +55,14 @@ def test_comparison_shows_missing_secrets_and_members_but_no_values(console, fol
     console.load("secrets", folder=left).sign_in().press("Compare folders")
     console.enter("Second folder", right.rstrip("/"))
     console.press("Compare")
-    console.sees(f"1 missing in {left}", f"2 missing in {right}", "4 in both, members not compared yet")
+    console.assert_text(f"1 missing in {left}", f"2 missing in {right}", "4 in both, members not compared yet")
     assert console.page.url.endswith(f"#/compare?left={left}&right={right}")
     assert_row(console, "mail/relay", "Present", "Missing")
     assert_row(console, "legacy", "Missing", "Present")
     assert_row(console, "retired", "Present", "Scheduled for deletion")
     assert read_count(console) == 0
     console.press("Compare members")
-    console.sees("2 with different members", "1 with the same members", "1 in both, without members")
+    console.assert_text("2 with different members", "1 with the same members", "1 in both, without members")
     assert_row(console, "db", "port", MARKUP)
     assert_row(console, "mixed", "1 member", "No key/value pairs")
     assert (
@@ -71,9 +71,9 @@ def test_comparison_shows_missing_secrets_and_members_but_no_values(console, fol
         and console.page.locator("#planted").count() == 0
     )
     console.tick("Only differences")
-    expect(console.front.locator("tbody strong")).to_have_text(["db", "legacy", "mail/relay", "mixed", "retired"])
+    expect(console.active_area.locator("tbody strong")).to_have_text(["db", "legacy", "mail/relay", "mixed", "retired"])
     console.follow(f"Create {right}mail/relay")
-    expect(console.front.get_by_label("Name", exact=True)).to_have_value(f"{right}mail/relay")
+    expect(console.active_area.get_by_label("Name", exact=True)).to_have_value(f"{right}mail/relay")
 
 
 @LONG
@@ -82,29 +82,29 @@ def test_unread_members_are_not_reported_as_equal(window, sm, name):
         sm.create_secret(Name=f"{name}/{side}/db", SecretString=json.dumps({"host": VALUE}))
     console = window().load("compare", left=f"{name}/a/", right=f"{name}/b/").sign_in()
     console.tick("Only differences")
-    console.sees("The members are not compared yet")
-    console.misses("No differences")
+    console.assert_text("The members are not compared yet")
+    console.assert_no_text("No differences")
 
     console.press("Compare members")
     console.follow("Keys")
     console.back()
-    console.sees("1 with the same members")
+    console.assert_text("1 with the same members")
     assert read_count(console) == 2
     console.press("Compare")
-    console.sees("members not compared yet")
+    console.assert_text("members not compared yet")
     console.press("Compare members")
     console.follow(f"Open {name}/a/db")
     sm.put_secret_value(SecretId=f"{name}/a/db", SecretString=json.dumps({"port": VALUE}))
     console.back()
-    console.sees("members not compared yet")
+    console.assert_text("members not compared yet")
 
 
 @LONG
 def test_inaccessible_secrets_are_reported_as_neither_missing_nor_equal(console, window, reader, user, folders):
     left, right = folders
-    console.load("compare", left=left, right=right).sign_in(reader(left)).sees("6 could not be compared")
+    console.load("compare", left=left, right=right).sign_in(reader(left)).assert_text("6 could not be compared")
     assert_row(console, "cache", "Present", "You may not describe")
-    console.misses("missing in")
+    console.assert_no_text("missing in")
     describe = {"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
     read = {
         "Effect": "Allow",
@@ -117,9 +117,9 @@ def test_inaccessible_secrets_are_reported_as_neither_missing_nor_equal(console,
         .sign_in(user(policy(describe, read)))
     )
     console.press("Compare members")
-    console.sees("4 could not be compared")
+    console.assert_text("4 could not be compared")
     assert_row(console, "cache", "1 member", "You need secretsmanager:GetSecretValue")
-    console.misses("the same members")
+    console.assert_no_text("the same members")
 
 
 @LONG
@@ -134,25 +134,25 @@ def test_permission_from_a_resource_policy_keeps_buttons_enabled(window, user, s
         sm.put_resource_policy(SecretId=f"{name}/{path}", ResourcePolicy=sharing)
     console = window().load("compare", left=f"{name}/a/", right=f"{name}/b/").sign_in(key)
     console.press("Compare members")
-    console.sees("1 with the same members")
+    console.assert_text("1 with the same members")
     console.go("secrets", folder=f"{name}/a/")
-    console.sees("mail")
+    console.assert_text("mail")
     console.tick("Select all on this page")
-    console.lacks("Delete selected", "secretsmanager:DeleteSecret")
-    expect(console.front.get_by_role("button", name="Tag selected")).to_be_enabled()
+    console.assert_disabled("Delete selected", "secretsmanager:DeleteSecret")
+    expect(console.active_area.get_by_role("button", name="Tag selected")).to_be_enabled()
 
 
 @LONG
 def test_invalid_input_accessibility_and_layout(window, user, folders):
     left, right = folders
     console = window().load("compare", left=left, right=left).sign_in()
-    console.sees("Enter two different folders")
+    console.assert_text("Enter two different folders")
     console.go("compare", left="no-such/", right="nor-this/")
-    console.sees("Neither folder has a secret")
+    console.assert_text("Neither folder has a secret")
     console.go("compare", left=left, right=right)
     console.press("Compare members")
-    check(console, "compare-folders")
+    check_accessibility(console, "compare-folders")
     key = user(policy({"Effect": "Allow", "Action": "secretsmanager:DescribeSecret", "Resource": "*"}))
-    window().load("compare", left=left, right=right).sign_in(key).lacks(
+    window().load("compare", left=left, right=right).sign_in(key).assert_disabled(
         "Compare members", "secretsmanager:GetSecretValue"
     )

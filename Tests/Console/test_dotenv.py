@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from support.marks import LONG
 from support.node import new_value
-from test_import_env import TABLE, imported, random_file, saved
+from test_import_env import TABLE, import_env_files, random_file, write_env_files
 
 READ = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");
@@ -53,7 +53,7 @@ def test_random_files_are_parsed_as_by_import(window, node, tmp_path):
     rng = random.Random(3)
     lines = [random_file(rng) for _ in range(60)]
     texts = [text[: text.index("V4=")].removesuffix("export ") for text in lines]
-    results = imported(node, saved(tmp_path, texts))
+    results = import_env_files(node, write_env_files(tmp_path, texts))
     assert 10 < sum(not result.refused for result in results) < 50
     for text, result, read in zip(texts, results, window().load().page.evaluate(READ, texts)):
         assert (read["variables"], bool(read["problems"])) == (result.stored, bool(result.refused)), text
@@ -65,24 +65,24 @@ def test_pasted_file_becomes_rows_and_errors_name_their_lines(console, sm, name)
 
     def paste(label, text):
         console.page.evaluate("text => navigator.clipboard.writeText(text)", text)
-        console.front.get_by_label(label, exact=True).press("Control+v")
+        console.active_area.get_by_label(label, exact=True).press("Control+v")
 
     paste(
         "Key of row 1",
         f"# Shop\r\nexport USER=shop # the name\r\nPASSWORD='{value} #$'\r\nPEM=\"a\r\nb\"\r\nUSER=shop\r\nEMPTY=\r\n",
     )
-    expect(console.front.get_by_label("Key of row 4", exact=True)).to_have_value("EMPTY")
+    expect(console.active_area.get_by_label("Key of row 4", exact=True)).to_have_value("EMPTY")
     console.press("Add row")
     paste("Key of row 5", f"A=1\n{value}\n\nA=2")
     console.press("Store secret")
-    console.sees(
+    console.assert_text(
         "The .env file cannot be read. Line 2 is not NAME=VALUE", "Line 4 gives the variable of line 1 another value"
     )
-    console.misses(value)
+    console.assert_no_text(value)
     console.enter("Paste a .env file", "USER=<b>\n__proto__=$USER")
-    console.sees("Found 2 variables", "replaces the value of USER", "Line 2 refers to an earlier variable")
+    console.assert_text("Found 2 variables", "replaces the value of USER", "Line 2 refers to an earlier variable")
     console.press("Store secret")
-    console.sees("The secret is stored.")
+    console.assert_text("The secret is stored.")
     stored = json.loads(sm.get_secret_value(SecretId=name)["SecretString"])
     assert list(stored.items()) == [
         ("USER", "<b>"),
@@ -105,12 +105,12 @@ def test_uploaded_file_is_merged_into_existing_members(window, sm, name):
         chooser.value.set_files({"name": ".env", "mimeType": "text/plain", "buffer": content})
 
     choose("A=ü".encode("latin-1"))
-    console.sees("not text in UTF-8 or UTF-16")
+    console.assert_text("not text in UTF-8 or UTF-16")
     for form in ("utf-16", "utf-16-be", "utf-16-le", "utf-8-sig"):
         choose(f"port=6432\r\n{form}=ü\r\n".encode(form))
-        expect(console.front.get_by_label("Paste a .env file")).to_have_value(f"port=6432\n{form}=ü\n")
+        expect(console.active_area.get_by_label("Paste a .env file")).to_have_value(f"port=6432\n{form}=ü\n")
     console.press("Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert sm.get_secret_value(SecretId=name)["SecretString"] == '{"id": 1.0, "port": 6432, "utf-8-sig": "ü"}'
 
 
@@ -121,9 +121,9 @@ def test_opening_the_file_editor_does_not_change_a_plain_value(window, sm, name)
     for value in ("pass=word", "#password", "# Shop\r\nA=1\r\n"):
         sm.put_secret_value(SecretId=name, SecretString=value)
         console.press("Edit value", ".env file")
-        console.sees("only the variables are saved")
+        console.assert_text("only the variables are saved")
         console.press("Key/value", "Plain text", "Save")
-        console.sees("The new value is current")
+        console.assert_text("The new value is current")
         assert sm.get_secret_value(SecretId=name)["SecretString"] == value
 
 
@@ -133,11 +133,11 @@ def test_the_snippet_gives_a_program_the_variables_of_the_file(window, name):
     console.press(".env file")
     console.enter("Paste a .env file", "DB_USER=shop\nPORT=80")
     console.press("Store secret")
-    console.sees(f"--secret {name}")
+    console.assert_text(f"--secret {name}")
     console.go("secrets", name, "overview")
-    console.sees("--env ", f"={name}")
+    console.assert_text("--env ", f"={name}")
     console.press("Retrieve value")
-    console.sees(f"--secret {name}")
+    console.assert_text(f"--secret {name}")
     console.choose("Take", "The whole value")
     console.press("Hide", "Retrieve value")
-    console.sees("DB_USER", "--env ", f"={name}")
+    console.assert_text("DB_USER", "--env ", f"={name}")

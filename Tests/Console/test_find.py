@@ -6,10 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.functions import Turn, policy, register
+from support.functions import Invocation, policy, register
 from support.identities import document
 from support.marks import LONG
 from support.node import new_name, new_value
@@ -28,7 +28,7 @@ SHOP = [
 ]
 
 
-def expires(days):
+def expiry_tag(days):
     return {
         "Key": "conclave:expires",
         "Value": (datetime.now(timezone.utc) + timedelta(days=days)).isoformat(timespec="seconds"),
@@ -46,19 +46,19 @@ def calls(console, operation):
 
 
 @pytest.fixture(scope="module")
-def shop(sm):
+def sample_folder(sm):
     """Creates the secrets in SHOP under a new folder, and yields that folder."""
     top = new_name("shop-")[:11] + "/"
     for name in SHOP:
         sm.create_secret(Name=top + name, SecretString=new_value(), Tags=[{"Key": "env", "Value": name.split("/")[0]}])
     sm.update_secret(SecretId=f"{top}prod/tls", Description=MARKUP)
-    sm.tag_resource(SecretId=f"{top}prod/tls", Tags=[{"Key": MARKUP, "Value": MARKUP}, expires(10)])
+    sm.tag_resource(SecretId=f"{top}prod/tls", Tags=[{"Key": MARKUP, "Value": MARKUP}, expiry_tag(10)])
     yield top
     sm.delete_secret(SecretId=f"{top}prod/tls", ForceDeleteWithoutRecovery=True)
 
 
 @pytest.fixture(scope="module")
-def many(sm):
+def large_folder(sm):
     """Creates three pages of secrets. The last one has a description and a tag to search for; one more is scheduled for
     deletion.
     """
@@ -72,42 +72,42 @@ def many(sm):
     return folder, names
 
 
-def test_list_browses_folders_and_searches_substrings(console, shop):
-    console.load("secrets", folder=shop).sign_in().lists(["prod/", "staging/"])
+def test_list_browses_folders_and_searches_substrings(console, sample_folder):
+    console.load("secrets", folder=sample_folder).sign_in().assert_rows(["prod/", "staging/"])
     expect(console.row("prod/")).to_contain_text("4 secrets")
-    console.sees("5 secrets in all")
+    console.assert_text("5 secrets in all")
     console.follow("prod/")
-    console.lists(["mail/", "payments/", "tls"])
-    console.sees(f"{MARKUP}={MARKUP}", "env=prod", "Expires in 10 days")
-    expect(console.front.locator(".clamped")).to_have_text(MARKUP)
+    console.assert_rows(["mail/", "payments/", "tls"])
+    console.assert_text(f"{MARKUP}={MARKUP}", "env=prod", "Expires in 10 days")
+    expect(console.active_area.locator(".clamped")).to_have_text(MARKUP)
     assert console.page.locator("#planted").count() == 0
-    check(console, "list-folder")
-    console.follow(shop)
+    check_accessibility(console, "list-folder")
+    console.follow(sample_folder)
     console.enter("Search", "sTRIp")
-    found = [shop + SHOP[2], shop + SHOP[4]]
-    console.lists(found)
-    assert re.search(rf"#/secrets\?folder={shop}&search=[0-9a-f]{{8}}$", console.page.url)
+    found = [sample_folder + SHOP[2], sample_folder + SHOP[4]]
+    console.assert_rows(found)
+    assert re.search(rf"#/secrets\?folder={sample_folder}&search=[0-9a-f]{{8}}$", console.page.url)
     assert console.page.locator("a[href*=sTRIp]").count() == 0
     console.follow(found[0])
     console.back()
-    console.lists(found)
+    console.assert_rows(found)
     # The search text is kept only in memory, so a reload clears it.
     console.page.reload()
-    console.lists(["prod/", "staging/"])
+    console.assert_rows(["prod/", "staging/"])
     console.enter("Search", MARKUP)
-    console.sees("No secret matches", MARKUP)
+    console.assert_text("No secret matches", MARKUP)
     assert not calls(console, "GetSecretValue")
 
 
 @LONG
-def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop):
-    console = window().load("secrets", folder=shop).sign_in()
+def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, sample_folder):
+    console = window().load("secrets", folder=sample_folder).sign_in()
     leaked = new_value()
     console.enter("Search", leaked)
-    console.sees("No secret matches", leaked)
+    console.assert_text("No secret matches", leaked)
     addresses = [console.page.url]
     console.follow("Search all folders")
-    console.sees("No secret matches", leaked)
+    console.assert_text("No secret matches", leaked)
     assert not [
         url for url in (*addresses, console.page.url, *(request.url for request in console.requests)) if leaked in url
     ]
@@ -117,43 +117,46 @@ def test_search_text_never_enters_a_url_and_is_cleared_at_sign_out(window, shop)
 
 
 @LONG
-def test_the_list_does_not_wait_for_counts(window, shop):
+def test_the_list_does_not_wait_for_counts(window, sample_folder):
     console = window()
     held = []
     console.page.route(
         f"{console.node.endpoint}/",
         lambda route: held.append(route) if "Counts" in route.request.post_data else route.fallback(),
     )
-    console.load("secrets", folder=shop).sign_in().lists(["prod/", "staging/"])
-    console.misses("in all")
+    console.load("secrets", folder=sample_folder).sign_in().assert_rows(["prod/", "staging/"])
+    console.assert_no_text("in all")
     held[0].fulfill(
-        json={"SecretList": [], "Folders": [{"Name": f"{shop}prod/", "SecretCount": 1000, "HasMoreSecrets": True}]}
+        json={
+            "SecretList": [],
+            "Folders": [{"Name": f"{sample_folder}prod/", "SecretCount": 1000, "HasMoreSecrets": True}],
+        }
     )
     expect(console.row("prod/")).to_contain_text("over 1,000 secrets")
 
 
 @LONG
-def test_list_filters_sorts_paginates_and_shows_deleted_secrets(console, many):
-    folder, names = many
+def test_list_filters_sorts_paginates_and_shows_deleted_secrets(console, large_folder):
+    folder, names = large_folder
     console.load("secrets").sign_in().enter("Search", "needle")
     for place in ("Description", "Tag key", "Tag value"):
         console.choose("Search in", place)
-        console.lists(names[-1:])
+        console.assert_rows(names[-1:])
     console.enter("Search", "<b>")
-    console.sees("Search with letters")
+    console.assert_text("Search with letters")
     console.choose("Search in", "Any part of the name")
     console.enter("Search", folder)
-    console.lists(names[:50])
+    console.assert_rows(names[:50])
     console.press("Next page", "Next page")
-    console.lists(names[100:])
+    console.assert_rows(names[100:])
     console.press("Previous page")
-    console.lists(names[50:100])
+    console.assert_rows(names[50:100])
     console.choose("Sort by", "Name, Z to A")
-    console.lists(names[::-1][:50])
+    console.assert_rows(names[::-1][:50])
     console.tick("Show deleted")
     expect(console.row(f"{folder}105")).to_contain_text("Scheduled for deletion")
     console.go("secrets", folder=folder, sort="last-changed-date.desc")
-    expect(console.front.locator("tbody a").first).to_have_text(names[-1])
+    expect(console.active_area.locator("tbody a").first).to_have_text(names[-1])
 
 
 @LONG
@@ -169,10 +172,10 @@ def test_list_shows_the_actual_rotation_state(window, node, sm, name):
     good = start("good")
     broken = start("broken")
     _ = start("stuck")
-    Turn(node, broken).end("the database refuses")
+    Invocation(node, broken).end("the database refuses")
     for _ in range(4):
-        Turn(node, good).work(new_value()).end()
-    sm.tag_resource(SecretId=f"{name}/stuck", Tags=[expires(-3)])
+        Invocation(node, good).perform_step(new_value()).end()
+    sm.tag_resource(SecretId=f"{name}/stuck", Tags=[expiry_tag(-3)])
     console = window().load("secrets", folder=f"{name}/").sign_in()
     # The second sort order uses ListSecrets, which does not return rotation states.
     for order in ("Name, A to Z", "Oldest"):
@@ -185,56 +188,62 @@ def test_list_shows_the_actual_rotation_state(window, node, sm, name):
 
 
 @LONG
-def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, shop):
-    node.client(service="ssm").put_parameter(Name=f"/{shop}prod/payments/url", Value="x", Type="String", Overwrite=True)
-    console.load("keys").sign_in().front.wait_for()
+def test_the_quick_search_finds_secrets_parameters_and_pages(console, node, sample_folder):
+    node.client(service="ssm").put_parameter(
+        Name=f"/{sample_folder}prod/payments/url", Value="x", Type="String", Overwrite=True
+    )
+    console.load("keys").sign_in().active_area.wait_for()
     console.page.keyboard.press("/")
-    console.enter(QUICK, f"{shop}PROD/pay")
-    expect(console.front.get_by_role("option")).to_have_text(
-        [shop + SHOP[1], shop + SHOP[2], f"/{shop}prod/payments/urlParameter"]
+    console.enter(QUICK, f"{sample_folder}PROD/pay")
+    expect(console.active_area.get_by_role("option")).to_have_text(
+        [sample_folder + SHOP[1], sample_folder + SHOP[2], f"/{sample_folder}prod/payments/urlParameter"]
     )
     for key in ("ArrowDown", "Enter"):
         console.page.keyboard.press(key)
-    expect(console.front.locator("h1")).to_have_text(shop + SHOP[2])
+    expect(console.active_area.locator("h1")).to_have_text(sample_folder + SHOP[2])
     console.page.keyboard.press("Control+k")
     console.enter(QUICK, MARKUP)
-    console.sees("Nothing that you may see")
+    console.assert_text("Nothing that you may see")
     console.page.keyboard.press("Escape")
     console.press("Find anything")
     console.enter(QUICK, "compare fol")
     if console.by_keyboard:
         console.page.keyboard.press("Enter")
     else:
-        console.front.get_by_role("option").click()
-    expect(console.front.locator("h1")).to_have_text("Compare folders")
+        console.active_area.get_by_role("option").click()
+    expect(console.active_area.locator("h1")).to_have_text("Compare folders")
 
 
-def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reader, shop):
-    console.load("secrets").sign_in(reader(f"{shop}prod/payments/")).lists([shop])
-    console.sees("2 secrets in all")
-    console.lacks("Store a new secret", "secretsmanager:CreateSecret")
+def test_folder_reader_sees_only_that_folder_and_cannot_change_it(console, reader, sample_folder):
+    console.load("secrets").sign_in(reader(f"{sample_folder}prod/payments/")).assert_rows([sample_folder])
+    console.assert_text("2 secrets in all")
+    console.assert_disabled("Store a new secret", "secretsmanager:CreateSecret")
     console.choose("Sort by", "Name, Z to A")
-    console.lists([shop + SHOP[2], shop + SHOP[1]])
+    console.assert_rows([sample_folder + SHOP[2], sample_folder + SHOP[1]])
     console.tick("Select all on this page")
     for label, right in (("Tag", "TagResource"), ("Replicate", "ReplicateSecretToRegions"), ("Delete", "DeleteSecret")):
-        console.lacks(f"{label} selected", f"secretsmanager:{right}")
+        console.assert_disabled(f"{label} selected", f"secretsmanager:{right}")
     console.press("Find anything")
     console.enter(QUICK, "stripe")
-    expect(console.front.get_by_role("option")).to_have_text([shop + SHOP[2]])
+    expect(console.active_area.get_by_role("option")).to_have_text([sample_folder + SHOP[2]])
     assert not calls(console, "ListSecrets")
 
 
 @LONG
-def test_list_works_with_only_list_or_only_read_permission(window, user, shop):
-    console = window().load("secrets", folder=shop).sign_in(user(document("secretsmanager:ListSecrets", Resource="*")))
-    console.lists([shop + name for name in SHOP])
+def test_list_works_with_only_list_or_only_read_permission(window, user, sample_folder):
+    console = (
+        window()
+        .load("secrets", folder=sample_folder)
+        .sign_in(user(document("secretsmanager:ListSecrets", Resource="*")))
+    )
+    console.assert_rows([sample_folder + name for name in SHOP])
     console.enter("Search", "stripe")
-    console.sees("the search matches only the start")
+    console.assert_text("the search matches only the start")
     console = window().load("secrets").sign_in(user(document("secretsmanager:GetSecretValue", Resource="*")))
-    console.sees("secretsmanager:DescribeSecret")
-    console.enter("Name or ARN", shop + SHOP[0])
+    console.assert_text("secretsmanager:DescribeSecret")
+    console.enter("Name or ARN", sample_folder + SHOP[0])
     console.press("Open")
-    expect(console.front.locator("h1")).to_have_text(shop + SHOP[0])
+    expect(console.active_area.locator("h1")).to_have_text(sample_folder + SHOP[0])
 
 
 @LONG
@@ -255,27 +264,27 @@ def test_bulk_tag_delete_and_restore_report_each_failure(console, sm, user, name
     console.enter("Key of tag 1", "team")
     console.enter("Value of tag 1", "shop")
     console.press("Save tags")
-    console.sees("Tagged 2 secrets.", "team=shop")
+    console.assert_text("Tagged 2 secrets.", "team=shop")
     assert [tags_of(sm, each) for each in names] == [{"old": "1", "team": "shop"}] * 2 + [{"old": "1"}]
 
     console.tick("Select all on this page")
     console.press("Delete selected", "Schedule deletion")
-    console.sees("1 of 3 secrets failed. The other 2 succeeded.")
-    expect(console.front.locator("tbody tr")).to_have_count(1)
+    console.assert_text("1 of 3 secrets failed. The other 2 succeeded.")
+    expect(console.active_area.locator("tbody tr")).to_have_count(1)
     expect(console.row(names[1])).to_contain_text("explicit deny")
     console.press("Schedule deletion")
-    console.sees("1 of 3 secrets failed.")
+    console.assert_text("1 of 3 secrets failed.")
     assert [json.loads(call.post_data)["SecretId"] for call in calls(console, "DeleteSecret")][3:] == [arns[1]]
     console.press("Cancel")
-    console.lists(["b"])
-    console.sees("1 selected")
+    console.assert_rows(["b"])
+    console.assert_text("1 selected")
     assert ["DeletedDate" in sm.describe_secret(SecretId=each) for each in names] == [True, False, True]
 
     console.press("Clear selection")
     console.tick("Show deleted")
     console.tick(f"Select {names[0]}")
     console.press("Restore selected", "Restore")
-    console.sees("Restored 1 secret.")
+    console.assert_text("Restored 1 secret.")
     assert "DeletedDate" not in sm.describe_secret(SecretId=names[0])
 
     console.tick(f"Select {names[0]}")
@@ -296,11 +305,11 @@ def test_bulk_replication_reports_the_other_regions_error(window, by_keyboard, r
     console.press("Replicate selected")
     console.enter("Region", AWAY)
     console.press("Replicate")
-    console.sees("1 of 2 secrets failed")
+    console.assert_text("1 of 2 secrets failed")
     expect(console.row(names[1])).to_contain_text("already exists")
     console.tick("Overwrite secrets of the same names there")
     console.press("Replicate")
-    console.sees("Replicated 2 secrets.")
+    console.assert_text("Replicated 2 secrets.")
     assert [there.get_secret_value(SecretId=each)["SecretString"] for each in names] == names
 
 
@@ -323,18 +332,18 @@ def test_cancelled_bulk_replication_reports_no_success(window, regions, name):
     console.page.get_by_role("button", name="Cancel").click()
     expect(console.page.locator("dialog")).to_have_count(0)
     held[0].continue_()
-    console.sees("Stopped. 0 of 1 secret succeeded.")
+    console.assert_text("Stopped. 0 of 1 secret succeeded.")
 
 
 @LONG
-def test_accessibility_and_layout(window, node, sm, shop, name):
-    folder = f"{shop}staging/checkout/"
+def test_accessibility_and_layout(window, node, sm, sample_folder, name):
+    folder = f"{sample_folder}staging/checkout/"
     team = [{"Key": "team", "Value": "checkout"}, {"Key": "env", "Value": "staging"}]
     for leaf, description, more in (
         ("database", "PostgreSQL login of the checkout service", []),
-        ("jwt-signing-key", "Signs the session tokens", [expires(200)]),
+        ("jwt-signing-key", "Signs the session tokens", [expiry_tag(200)]),
         ("sentry-dsn", "", []),
-        ("stripe-webhook-secret", "Verifies events from Stripe", [expires(-2), {"Key": "pci", "Value": ""}]),
+        ("stripe-webhook-secret", "Verifies events from Stripe", [expiry_tag(-2), {"Key": "pci", "Value": ""}]),
         ("eu/redis", "", []),
         ("us/redis", "", []),
         ("wide" * 40, "wide" * 60, [{"Key": "wide" * 30, "Value": "wide" * 60}]),
@@ -344,26 +353,26 @@ def test_accessibility_and_layout(window, node, sm, shop, name):
     sm.rotate_secret(
         SecretId=f"{folder}database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30}
     )
-    Turn(node, function).end("the database refuses")
+    Invocation(node, function).end("the database refuses")
     console = window().load("secrets", folder=folder).sign_in()
     for leaf in ("database", "sentry-dsn"):
         console.tick(f"Select {folder}{leaf}")
-    check(console, "list")
+    check_accessibility(console, "list")
     for verb in ("Tag", "Replicate", "Delete"):
         console.press(f"{verb} selected")
-        check(console, f"list-{verb.lower()}")
+        check_accessibility(console, f"list-{verb.lower()}")
         console.press("Cancel")
     console.press("Replicate selected")
     console.enter("Region", node.region)
     console.press("Replicate")
-    console.sees("2 of 2 secrets failed")
-    check(console, "list-failed")
+    console.assert_text("2 of 2 secrets failed")
+    check_accessibility(console, "list-failed")
     console.press("Cancel", "Clear selection")
     console.enter("Search", name)
-    check(console, "list-nothing")
+    check_accessibility(console, "list-nothing")
     console.press("Find anything")
-    check(console, "quick-pages")
+    check_accessibility(console, "quick-pages")
     console.enter(QUICK, "stripe")
-    check(console, "quick-secrets")
+    check_accessibility(console, "quick-secrets")
     for leaf in ("database", "stripe-webhook-secret"):
         sm.delete_secret(SecretId=folder + leaf, ForceDeleteWithoutRecovery=True)

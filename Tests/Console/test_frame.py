@@ -14,22 +14,22 @@ def test_every_area_opens_with_few_permissions(console, reader, name):
     for area in AREAS:
         console.follow(area)
         expect(console.control(area, "link")).to_have_attribute("aria-current", "page")
-        console.misses("This page cannot be shown")
+        console.assert_no_text("This page cannot be shown")
 
 
 @LONG
 def test_disabled_button_names_the_permission_and_does_nothing(window, sm, reader, name):
     sm.create_secret(Name=f"{name}/a", SecretString="x")
     console = window(by_keyboard=True).load("secrets", f"{name}/a").sign_in(reader(f"{name}/"))
-    console.lacks("Delete secret", "secretsmanager:DeleteSecret")
+    console.assert_disabled("Delete secret", "secretsmanager:DeleteSecret")
     console.press("Delete secret")
-    console.sees("You need the right secretsmanager:DeleteSecret.")
+    console.assert_text("You need the right secretsmanager:DeleteSecret.")
     expect(console.page.locator("dialog")).to_have_count(0)
     expect(console.control("Retrieve value")).to_be_enabled()
 
 
 def test_back_keeps_a_draft_until_it_is_submitted_or_discarded(console, name):
-    field = console.front.get_by_label("Name", exact=True)
+    field = console.active_area.get_by_label("Name", exact=True)
     console.load("secrets").sign_in().go("new")
     console.enter("Name", name)
     console.back()
@@ -63,7 +63,7 @@ def test_draft_is_dropped_if_its_save_finishes_after_back(window, name):
     held[0].fallback()
     expect(console.control(name, "heading")).to_be_visible()
     console.go("new")
-    expect(console.front.get_by_label("Name", exact=True)).to_have_value("")
+    expect(console.active_area.get_by_label("Name", exact=True)).to_have_value("")
 
 
 @LONG
@@ -75,11 +75,11 @@ def test_restored_page_hides_its_value_again(console, sm, user, name):
     console.load("keys").sign_in(key).go("secrets", name)
     console.enter("Policy", "{")
     console.press("Retrieve value", "Keep showing")
-    console.sees(value)
+    console.assert_text(value)
     console.back()
     console.go("secrets", name)
-    console.sees("This page is as you left it")
-    console.misses(value)
+    console.assert_text("This page is as you left it")
+    console.assert_no_text(value)
 
 
 @LONG
@@ -92,8 +92,8 @@ def test_saving_a_dialog_keeps_unsaved_input_on_the_page(console, sm, iam, name)
     console.choose("Grant to", "User")
     console.enter("Name", name)
     console.press("Grant")
-    console.sees("Access is granted", "may be out of date")
-    expect(console.front.get_by_label("Policy", exact=True)).to_have_value("{")
+    console.assert_text("Access is granted", "may be out of date")
+    expect(console.active_area.get_by_label("Policy", exact=True)).to_have_value("{")
     console.press("Discard it")
     expect(console.row(name).first).to_contain_text("Yes")
 
@@ -103,7 +103,7 @@ def test_input_typed_during_a_refresh_is_kept(window, sm, name):
     sm.create_secret(Name=name, SecretString="x")
     console = window().load("secrets", name, "permissions").sign_in()
     held = []
-    console.front.wait_for()
+    console.active_area.wait_for()
     console.page.route(
         "**/*",
         lambda route: (
@@ -114,8 +114,8 @@ def test_input_typed_during_a_refresh_is_kept(window, sm, name):
         console.page.evaluate("dispatchEvent(new Event('refresh'))")
     console.page.get_by_label("Policy", exact=True).fill("{")
     held[0].fallback()
-    console.sees("This page is as you left it")
-    expect(console.front.get_by_label("Policy", exact=True)).to_have_value("{")
+    console.assert_text("This page is as you left it")
+    expect(console.active_area.get_by_label("Policy", exact=True)).to_have_value("{")
 
 
 @LONG
@@ -125,7 +125,7 @@ def test_signing_out_discards_drafts(window, name):
     console.follow("Keys")
     console.press("Sign out")
     console.sign_in().go("new")
-    expect(console.front.get_by_label("Name", exact=True)).to_have_value("")
+    expect(console.active_area.get_by_label("Name", exact=True)).to_have_value("")
 
 
 @LONG
@@ -142,7 +142,7 @@ def test_dialog_with_input_survives_escape_and_back(console, sm, name):
     console.enter("Description", "Typed with care")
     for _ in range(3):
         console.page.keyboard.press("Escape")
-    console.sees("is not saved yet")
+    console.assert_text("is not saved yet")
     console.back()
     console.press("Save")
     expect(dialogs).to_have_count(0)
@@ -154,7 +154,7 @@ def test_new_access_key_dialog_survives_escape_and_back(console, iam, name):
     iam.create_user(UserName=name)
     console.load("keys").sign_in().go("access", "users", name)
     console.press("Create access key")
-    console.sees("The new access key")
+    console.assert_text("The new access key")
     for _ in range(3):
         console.page.keyboard.press("Escape")
     # Without this attribute, a dialog can cancel a phone's Back button only once.
@@ -171,7 +171,7 @@ def test_area_opened_during_an_outage_loads_when_the_node_returns(window, fresh_
     console = window(fresh_node).load("keys").sign_in()
     fresh_node.kill()
     console.follow("Parameters")
-    console.sees("This node does not answer")
+    console.assert_text("This node does not answer")
     fresh_node.start(same_port=True)
     expect(console.control("Parameters", "heading")).to_be_visible()
 
@@ -179,6 +179,6 @@ def test_area_opened_during_an_outage_loads_when_the_node_returns(window, fresh_
 @LONG
 def test_a_secret_outside_the_folder_cannot_be_retrieved(window, sm, reader, name):
     sm.create_secret(Name=f"{name}-other/a", SecretString="x")
-    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).lacks(
+    window().load("secrets", f"{name}-other/a").sign_in(reader(f"{name}/")).assert_disabled(
         "Retrieve value", "secretsmanager:GetSecretValue"
     )

@@ -1,7 +1,7 @@
 """The console's pages for KMS keys."""
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -18,7 +18,7 @@ def test_key_is_created_rotated_used_and_disabled(console, node, sm, name):
     console.load("keys").sign_in().press("Create key")
     console.enter("Alias", name)
     console.press("Create", "Rotate now", "Set a schedule", "Save")
-    console.sees("Every 365 days")
+    console.assert_text("Every 365 days")
     key = kms.describe_key(KeyId=alias)["KeyMetadata"]["KeyId"]
     assert kms.get_key_rotation_status(KeyId=key)["KeyRotationEnabled"]
 
@@ -30,11 +30,11 @@ def test_key_is_created_rotated_used_and_disabled(console, node, sm, name):
     expect(console.row(alias)).to_contain_text("EnabledEvery 365 days")
     console.follow(alias)
     console.press("Schedule deletion", "Schedule deletion", "Cancel deletion", "Enable", "Disable", "Disable")
-    console.sees("The key is disabled")
+    console.assert_text("The key is disabled")
     assert kms.describe_key(KeyId=key)["KeyMetadata"]["KeyState"] == "Disabled"
     console.go("secrets", name)
     console.press("Retrieve value")
-    console.sees("is disabled", "Look at its key under Keys")
+    console.assert_text("is disabled", "Look at its key under Keys")
 
 
 @LONG
@@ -57,8 +57,8 @@ def test_each_service_is_offered_only_its_own_managed_key(window, node, name):
 @LONG
 def test_the_managed_key_of_parameters_has_no_actions(window):
     console = window().load("keys", "alias/aws/ssm").sign_in()
-    expect(console.front.locator("h1")).to_have_text("alias/aws/ssm")
-    console.sees("The cluster", "Enabled", "auto-ssm-1")
+    expect(console.active_area.locator("h1")).to_have_text("alias/aws/ssm")
+    console.assert_text("The cluster", "Enabled", "auto-ssm-1")
     for label in ("Disable", "Schedule deletion", "Rotate now", "Set a schedule", "Turn off", "Edit key policy"):
         expect(console.control(label)).to_have_count(0)
 
@@ -72,7 +72,7 @@ def test_duplicate_alias_creates_no_key(window, node, name):
     console.press("Create key")
     console.enter("Alias", name)
     console.press("Create")
-    console.sees("This alias is taken")
+    console.assert_text("This alias is taken")
     assert kms.list_keys()["Keys"] == keys
 
 
@@ -82,13 +82,13 @@ def test_concurrently_changed_key_policy_is_not_overwritten(window, node):
     key = kms.create_key()["KeyMetadata"]["KeyId"]
     console = window().load("keys", key).sign_in()
     console.press("Edit key policy", "Save")
-    console.sees("The policy is saved")
+    console.assert_text("The policy is saved")
     console.press("Edit key policy")
     kms.put_key_policy(
         KeyId=key, PolicyName="default", Policy=document("kms:*", Resource="*", Principal={"AWS": ACCOUNT})
     )
     console.press("Save")
-    console.sees("Somebody has changed this policy")
+    console.assert_text("Somebody has changed this policy")
 
 
 @LONG
@@ -106,7 +106,7 @@ def test_failure_is_shown_even_after_leaving_the_page(window, node):
         console.back()
         kms.schedule_key_deletion(KeyId=key)
         held.pop().fallback()
-        console.sees("pending deletion")
+        console.assert_text("pending deletion")
         console.press("Close")
         kms.cancel_key_deletion(KeyId=key)
 
@@ -121,7 +121,7 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
         .load("keys")
         .sign_in(user(document(["kms:List*", "kms:Describe*", "kms:Get*", "kms:DisableKey"], Resource="*")))
     )
-    console.lacks("Create key", "kms:CreateKey")
+    console.assert_disabled("Create key", "kms:CreateKey")
     console.go("keys", key)
     rights = {
         "Schedule deletion": "ScheduleKeyDeletion",
@@ -131,12 +131,12 @@ def test_disabled_buttons_name_the_missing_permission(window, node, user):
         "Edit key policy": "PutKeyPolicy",
     }
     for label, right in rights.items():
-        console.lacks(label, f"kms:{right}")
+        console.assert_disabled(label, f"kms:{right}")
     console.press("Disable", "Disable")
-    console.lacks("Enable", "kms:EnableKey")
+    console.assert_disabled("Enable", "kms:EnableKey")
     kms.schedule_key_deletion(KeyId=key)
     console.go("keys", key)
-    console.lacks("Cancel deletion", "kms:CancelKeyDeletion")
+    console.assert_disabled("Cancel deletion", "kms:CancelKeyDeletion")
 
 
 @LONG
@@ -146,6 +146,6 @@ def test_accessibility_and_layout(window, node):
         AliasName="alias/shop", TargetKeyId=kms.create_key(Description="For the shop's secrets")["KeyMetadata"]["KeyId"]
     )
     console = window().load("keys").sign_in()
-    check(console, "keys")
+    check_accessibility(console, "keys")
     console.follow("alias/shop")
-    check(console, "key")
+    check_accessibility(console, "key")

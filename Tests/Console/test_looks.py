@@ -3,16 +3,16 @@
 import json
 
 import pytest
-from looks import check
+from looks import check_accessibility
 
-from support.functions import Turn, register
+from support.functions import Invocation, register
 from support.marks import LONG
 
 SECRET = "prod/shop/database"
 
 
 @pytest.fixture(scope="module")
-def shop(node, sm):
+def sample_data(node, sm):
     """Creates sample data for the pages to show."""
     login = {"engine": "postgres", "host": "db.example.org", "port": 5432, "username": "shop", "password": "an example"}
     sm.create_secret(
@@ -29,26 +29,26 @@ def shop(node, sm):
     function = register(node, FunctionName="shop-database")
     sm.rotate_secret(SecretId=SECRET, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in range(4):
-        Turn(node, function).work(json.dumps({**login, "password": "another example"})).end()
+        Invocation(node, function).perform_step(json.dumps({**login, "password": "another example"})).end()
 
 
 def test_first_run_and_outage_pages_are_accessible(window, fresh_node):
     node = fresh_node
     console = window(node).load()
-    console.offer({"AccessKeyId": node.access_key_id, "SecretAccessKey": "wrong"})
-    check(console, "sign-in")
-    check(console.sign_in(), "empty")
+    console.submit_sign_in({"AccessKeyId": node.access_key_id, "SecretAccessKey": "wrong"})
+    check_accessibility(console, "sign-in")
+    check_accessibility(console.sign_in(), "empty")
     console.follow("Store your first secret")
     console.enter("Name", "my/first")
     console.press("Generate a value for row 1", "Store secret")
-    console.sees("The secret is stored.")
+    console.assert_text("The secret is stored.")
     node.kill()
     console.follow("Cluster")
-    check(console, "outage")
+    check_accessibility(console, "outage")
 
 
 @LONG
-def test_rotation_tab_is_accessible(window, shop):
+def test_rotation_tab_is_accessible(window, sample_data):
     console = window().load().sign_in()
     console.go("secrets", SECRET, "rotation")
-    check(console, "rotation")
+    check_accessibility(console, "rotation")

@@ -8,7 +8,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -46,26 +46,26 @@ def run_sample(language, code, node, folder):
 
 def test_a_name_and_a_generated_value_are_enough(console, sm, name):
     console.load("new", name=f"{name}/").sign_in().press("Store secret")
-    console.sees("The name ends with a slash")
+    console.assert_text("The name ends with a slash")
     console.enter("Name", f"{name}/<b>")
     console.press("Store secret")
-    console.sees("Enter a name of only")
+    console.assert_text("Enter a name of only")
     console.enter("Name", f"{name}/token")
     console.press("Store secret")
-    console.sees("The value is empty")
+    console.assert_text("The value is empty")
     console.press("Generate a value for row 1", "Store secret")
-    console.sees("The secret is stored.", "Use this secret")
+    console.assert_text("The secret is stored.", "Use this secret")
     assert re.fullmatch("[A-Za-z0-9]{32}", value_of(sm, f"{name}/token"))
 
     console.go("new", name=f"{name}/token")
     console.press("Plain text", "Generate a value", "Store secret")
-    console.sees("This name is taken")
+    console.assert_text("This name is taken")
     console.enter("Name", f"{name}/other")
-    console.unfold("Generator settings")
+    console.expand("Generator settings")
     console.choose("Length", "64")
     console.choose("Characters", "Hexadecimal")
     console.press("Generate a value", "Store secret")
-    console.sees("The secret is stored.")
+    console.assert_text("The secret is stored.")
     assert re.fullmatch("[0-9a-f]{64}", value_of(sm, f"{name}/other"))
 
 
@@ -84,26 +84,26 @@ def test_form_and_generated_code_create_the_same_secret(console, node, sm, name,
     console.press("Database login")
     for label, text in {"User name": "app", "Password": value, "Host": "db.invalid", "Port": "5432"}.items():
         console.enter(label, text)
-    expect(console.front.get_by_label("Password", exact=True)).to_have_attribute("autocomplete", "new-password")
+    expect(console.active_area.get_by_label("Password", exact=True)).to_have_attribute("autocomplete", "new-password")
     console.press("Key/value", "Database login")
-    console.unfold("Description and tags")
+    console.expand("Description and tags")
     console.enter("Description", description)
     console.press("Add tag")
     console.enter("Key of tag 1", "team")
-    console.unfold("Resource policy")
+    console.expand("Resource policy")
     console.enter("Policy", document("secretsmanager:GetSecretValue", Principal={"AWS": "*"}, Resource="*"))
     console.press("Store secret")
-    console.sees("grants Public access")
+    console.assert_text("grants Public access")
     console.enter("Policy", document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*"))
-    console.unfold("The same as code")
+    console.expand("The same as code")
     console.press("Terraform")
-    console.sees("aws_secretsmanager_secret_policy", "$${quoted}")
+    console.assert_text("aws_secretsmanager_secret_policy", "$${quoted}")
     language = "Python" if console.by_keyboard else "CLI"
     console.press(language, "Copy the code")
     code = console.clipboard()
     assert value not in code
     console.press("Store secret")
-    console.sees("The secret is stored.")
+    console.assert_text("The secret is stored.")
 
     (tmp_path / "secret.txt").write_text(value_of(sm, name))
     run_sample(language, code.replace(name, f"{name}.twin"), node, tmp_path)
@@ -125,9 +125,9 @@ def test_form_and_generated_code_create_the_same_secret(console, node, sm, name,
 def test_generated_code_preserves_text_exactly(window, node, sm, name, tmp_path, language, value):
     console = window().load("new").sign_in()
     console.enter("Name", name)
-    console.unfold("Description and tags")
+    console.expand("Description and tags")
     console.enter("Description", "file://secret.txt")
-    console.unfold("The same as code")
+    console.expand("The same as code")
     console.press(language, "Copy the code")
     (tmp_path / "secret.txt").write_bytes(value.encode())
     run_sample(language, console.clipboard(), node, tmp_path)
@@ -138,12 +138,12 @@ def test_generated_code_preserves_text_exactly(window, node, sm, name, tmp_path,
 def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kept(window, sm, user, name):
     console = window().load("new", name=name).sign_in(user(document("secretsmanager:CreateSecret", Resource="*")))
     console.enter("Value of row 1", "x")
-    console.unfold("Resource policy")
+    console.expand("Resource policy")
     console.enter(
         "Policy", policy := document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
     )
     console.press("Store secret")
-    console.sees("Storing a resource policy needs secretsmanager:PutResourcePolicy")
+    console.assert_text("Storing a resource policy needs secretsmanager:PutResourcePolicy")
     assert not sm.list_secrets(Filters=[{"Key": "name", "Values": [name]}])["SecretList"]
 
     # A permission that covers only other secrets is found to be insufficient only after this secret is created.
@@ -159,10 +159,10 @@ def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kep
         window().load("new", name=name).sign_in(user(json.dumps({"Version": "2012-10-17", "Statement": statements})))
     )
     console.enter("Value of row 1", "x")
-    console.unfold("Resource policy")
+    console.expand("Resource policy")
     console.enter("Policy", policy)
     console.press("Store secret")
-    console.sees("The secret is stored, but without its resource policy", "secretsmanager:PutResourcePolicy")
+    console.assert_text("The secret is stored, but without its resource policy", "secretsmanager:PutResourcePolicy")
     console.press("Copy policy")
     assert json.loads(console.clipboard()) == json.loads(policy)
     assert value_of(sm, name) == "x"
@@ -171,10 +171,10 @@ def test_without_policy_permission_the_form_is_refused_or_the_policy_text_is_kep
 @LONG
 def test_accessibility_and_layout(window):
     console = window().load("new", name="prod/shop/").sign_in()
-    check(console, "new")
+    check_accessibility(console, "new")
     console.press(".env file")
     console.enter("Paste a .env file", "DB_USER=shop\nDB_URL=postgres://${HOST}/shop\nan example")
-    check(console, "new-env")
+    check_accessibility(console, "new-env")
     console.enter("Paste a .env file", "DB_USER=shop\nDB_URL=postgres://db.example.org/shop")
     console.press("Database login", "Generate password")
     console.enter("Name", "prod/shop/database")
@@ -186,6 +186,6 @@ def test_accessibility_and_layout(window):
         "Resource policy",
         "The same as code",
     ):
-        console.unfold(fold)
+        console.expand(fold)
     console.press("Add tag", "Add replica")
-    check(console, "new-unfolded")
+    check_accessibility(console, "new-unfolded")

@@ -5,7 +5,7 @@ import re
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support import findings, functions
@@ -31,11 +31,13 @@ def in_days(days):
 
 
 def card(console, title):
-    return console.front.locator("section").filter(has=console.page.get_by_role("heading", name=title, exact=True))
+    return console.active_area.locator("section").filter(
+        has=console.page.get_by_role("heading", name=title, exact=True)
+    )
 
 
 def finding(console, text):
-    return console.front.locator(".findings li").filter(has_text=text)
+    return console.active_area.locator(".findings li").filter(has_text=text)
 
 
 def calls(console):
@@ -71,7 +73,7 @@ def node(tmp_path_factory):
         sm.rotate_secret(
             SecretId="prod/shop/database", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30}
         )
-        functions.Turn(node, function).end(error=MARKUP)
+        functions.Invocation(node, function).end(error=MARKUP)
         node.client(service="iam").create_role(
             RoleName="deploy", Path="/ci/", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": "*"})
         )
@@ -101,7 +103,7 @@ def iam(node):
 
 def test_each_finding_leads_to_its_fix(console):
     # A ninth finding appears once the rotation's retry has waited for a runner.
-    console.load().sign_in().sees(
+    console.load().sign_in().assert_text(
         re.compile("Findings[89] to fix"), "5 expired", "1 of 1 answer", "Not scheduled", MARKUP
     )
     expect(console.page.locator("main img")).to_have_count(0)
@@ -114,7 +116,7 @@ def test_each_finding_leads_to_its_fix(console):
     }
     for link, (title, end) in fixes.items():
         console.follow(link)
-        expect(console.front.locator("h1")).to_have_text(title)
+        expect(console.active_area.locator("h1")).to_have_text(title)
         assert console.page.url.endswith(end)
         console.back()
 
@@ -146,31 +148,33 @@ def test_expiry_and_recent_changes_load_without_scanning_secrets(window):
     assert calls(console).count("ListSecrets") == 1 and not {"SearchSecrets", "DescribeSecret", "GetSecretValue"} & set(
         calls(console)
     )
-    check(console, "overview")
+    check_accessibility(console, "overview")
     console.press("Show 2 more that expire")
-    expect(console.front.locator("li")).to_have_count(8)
+    expect(console.active_area.locator("li")).to_have_count(8)
 
 
 @LONG
 def test_folder_reader_sees_findings_and_changes_for_that_folder(console, reader):
-    console.load().sign_in(reader("prod/shop/")).sees("your 5 secrets", "conclave:GetStatus", "cloudtrail:LookupEvents")
+    console.load().sign_in(reader("prod/shop/")).assert_text(
+        "your 5 secrets", "conclave:GetStatus", "cloudtrail:LookupEvents"
+    )
     expect(card(console, "Needs attention").locator("strong")).to_have_text(["prod/shop/database", "prod/shop/webhook"])
     expect(card(console, "Expires soon").locator("a")).to_have_text(["prod/shop/tls", "prod/shop/stripe-api-key"])
     expect(card(console, "Recent changes").locator("a").first).to_have_text("prod/shop/signing-key")
     expect(console.page.locator("main .good")).to_have_count(0)
-    console.misses("prod/mail")
-    console.lacks("Store a new secret", "secretsmanager:CreateSecret")
+    console.assert_no_text("prod/mail")
+    console.assert_disabled("Store a new secret", "secretsmanager:CreateSecret")
     # The page makes no call that would be denied, so a visit adds no denials to the audit trail.
     assert not {"GetStatus", "ListSecrets", "LookupEvents"} & set(calls(console))
     console.follow("prod/shop/")
-    console.sees("stripe-api-key")
+    console.assert_text("stripe-api-key")
 
 
 def test_user_without_permissions_sees_no_healthy_status(window, iam):
     name = iam.create_user(UserName=new_name("user-"))["User"]["UserName"]
     console = window().load().sign_in(iam.create_access_key(UserName=name)["AccessKey"])
-    console.sees("cannot tell what needs attention", "You can see no secret yet")
-    console.misses("No secrets yet")
+    console.assert_text("cannot tell what needs attention", "You can see no secret yet")
+    console.assert_no_text("No secrets yet")
     expect(console.page.locator("main .good")).to_have_count(0)
 
 
@@ -178,7 +182,7 @@ def test_user_without_permissions_sees_no_healthy_status(window, iam):
 def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_node):
     console = window(fresh_node)
     console.page.clock.install()
-    console.load().sign_in().sees(
+    console.load().sign_in().assert_text(
         "No secrets yet", "Nothing that you can see needs attention", "conclave cluster account set"
     )
     expect(console.page.locator("main .good")).to_have_count(0)
@@ -187,7 +191,7 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
     expect(console.page.locator(".notice.good")).to_contain_text("Nothing needs attention")
     fresh_node.kill()
     console.page.clock.fast_forward(20_000)
-    console.sees("cannot tell what needs attention", "The connection to this node is lost")
+    console.assert_text("cannot tell what needs attention", "The connection to this node is lost")
     expect(console.page.locator("main .good")).to_have_count(0)
 
 
@@ -195,7 +199,7 @@ def test_empty_account_is_green_only_while_all_findings_are_known(window, fresh_
 def test_accessibility_and_layout(window, reader, fresh_node):
     console = window().load().sign_in()
     console.press("Show 2 more secret-expired")
-    check(console, "overview-findings")
-    check(window().load().sign_in(reader("prod/shop/")), "overview-reader")
+    check_accessibility(console, "overview-findings")
+    check_accessibility(window().load().sign_in(reader("prod/shop/")), "overview-reader")
     admin_output(fresh_node, "cluster", "account", "set", ACCOUNT)
-    check(window(fresh_node).load().sign_in(), "overview-empty")
+    check_accessibility(window(fresh_node).load().sign_in(), "overview-empty")

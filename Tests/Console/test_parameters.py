@@ -6,12 +6,23 @@ import json
 from datetime import datetime, timedelta, timezone
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
 from support.marks import LONG
 from support.node import new_name, new_value
-from support.parameters import RawSSM, arn, described, get, history, parameter_policy, put, statement, tag_list, tags
+from support.parameters import (
+    RawSSM,
+    arn,
+    describe_parameter,
+    get,
+    history,
+    parameter_policy,
+    put,
+    statement,
+    tag_list,
+    tags,
+)
 
 pytestmark = pytest.mark.about("parameterstore")
 
@@ -43,21 +54,21 @@ def test_list_has_folders_search_and_pagination(console, node, ssm, path):
         [f"{path}/many/{number:02}" for number in range(51)] + [f"{path}/pay/eu/Stripe-key", f"{path}/top"]
     )
     console.load("parameters", folder=path).sign_in()
-    console.lists(["many/", "pay/", "top"])
-    console.sees("51 parameters", "2 folders, 1 parameter · 53 parameters in all")
+    console.assert_rows(["many/", "pay/", "top"])
+    console.assert_text("51 parameters", "2 folders, 1 parameter · 53 parameters in all")
     console.enter("Search", "sTRIPE")
-    console.lists(["pay/eu/Stripe-key"])
+    console.assert_rows(["pay/eu/Stripe-key"])
     assert "sTRIPE" not in console.page.url
     console.follow("pay/eu/Stripe-key")
     console.back()
     expect(console.control("Search", "searchbox")).to_have_value("sTRIPE")
     console.enter("Search", "nowhere")
-    console.sees("No parameter matches")
+    console.assert_text("No parameter matches")
     console.enter("Search", "")
     console.follow("many/")
-    console.sees("50 parameters on this page")
+    console.assert_text("50 parameters on this page")
     console.press("Next page")
-    console.lists(["50"])
+    console.assert_rows(["50"])
 
 
 def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
@@ -69,7 +80,7 @@ def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     console.press("Store a new parameter")
     console.enter("Value", value)
     console.choose("Type", "SecureString: hidden until somebody asks to decrypt it")
-    console.unfold("Description and tags")
+    console.expand("Description and tags")
     console.press("Add tag")
     console.enter("Key of tag 1", "team")
     for wrong, words in (
@@ -80,31 +91,31 @@ def test_secure_string_is_created_read_edited_and_deleted(console, ssm, path):
     ):
         console.enter("Name", wrong)
         console.press("Store parameter")
-        console.sees(words)
+        console.assert_text(words)
     console.enter("Name", name)
     console.press("Store parameter")
-    console.sees("Use this parameter", f"=ssm:{name}")
+    console.assert_text("Use this parameter", f"=ssm:{name}")
     assert (get(ssm, name)["Value"], get(ssm, name)["Type"], tags(ssm, name)) == (value, "SecureString", {"team": ""})
 
     for tab in "history", "tags", "overview":
         console.go("parameters", name, tab)
-        console.misses(value)
+        console.assert_no_text(value)
     assert decrypt_count(console) == 0
     console.press("Retrieve value")
-    console.sees(value)
+    console.assert_text(value)
     console.press("Edit value")
     console.enter("Value", newer)
     console.press("Save")
-    console.sees("The new value is current.")
+    console.assert_text("The new value is current.")
     assert (get(ssm, name)["Value"], get(ssm, name)["Type"]) == (
         newer,
         "SecureString",
     ) and newer not in console.page.content()
 
     console.press("Delete parameter", "Delete for good")
-    console.lists(["taken"])
+    console.assert_rows(["taken"])
     console.go("parameters", name)
-    console.sees("This does not exist.")
+    console.assert_text("This does not exist.")
 
 
 @LONG
@@ -115,7 +126,7 @@ def test_conflicting_edit_is_detected(console, ssm, path):
     console.enter("Value", "mine")
     put(ssm, path, Value="theirs")
     console.press("Save")
-    console.sees("Somebody has written version 2 since you began.", "it may be yours")
+    console.assert_text("Somebody has written version 2 since you began.", "it may be yours")
     assert get(ssm, path)["Value"] == "theirs"
 
     def write_first(route):
@@ -127,14 +138,14 @@ def test_conflicting_edit_is_detected(console, ssm, path):
     console.enter("Value", "mine")
     console.page.route(f"{console.node.endpoint}/", write_first)
     console.press("Save")
-    console.sees("Somebody else wrote at the same moment", "saved as version 4")
+    console.assert_text("Somebody else wrote at the same moment", "saved as version 4")
     console.page.unroute_all(behavior="wait")
 
     console.press("Close", "Edit value")
     console.enter("Value", "too late")
     ssm.delete_parameter(Name=path)
     console.press("Save")
-    console.sees("Somebody has deleted this parameter")
+    console.assert_text("Somebody has deleted this parameter")
     assert ssm.get_parameters(Names=[path])["Parameters"] == []
 
 
@@ -147,27 +158,27 @@ def test_history_compares_labels_and_restores_versions(console, ssm, path):
     new = put(ssm, path, Type="SecureString")
     console.load("parameters", path, "history").sign_in()
     console.press("Compare version 1")
-    console.sees("Changed")
+    console.assert_text("Changed")
     assert old not in console.page.content() and new not in console.page.content()
     console.press("Reveal The whole value")
-    console.sees(old, new)
+    console.assert_text(old, new)
     console.press("Close", "Show version 2")
-    console.sees(new)
+    console.assert_text(new)
 
     console.press("Close", "Add label to version 1")
     console.enter("Label", "1st")
     console.press("Save")
-    console.sees("Enter another one.")
+    console.assert_text("Enter another one.")
     console.enter("Label", "stable")
     console.press("Save", "Add label to version 2")
     assert labels() == [["stable"], []]
     console.enter("Label", "stable")
-    console.sees("The label moves here from version 1.")
+    console.assert_text("The label moves here from version 1.")
     console.press("Save", "Restore version 1", "Restore")
-    console.sees("The value of version 1 is current again.")
+    console.assert_text("The value of version 1 is current again.")
     assert (get(ssm, path)["Value"], get(ssm, path)["Type"], labels()) == (old, "SecureString", [[], ["stable"], []])
     console.press("Remove label stable", "Remove")
-    console.sees("The label is removed.")
+    console.assert_text("The label is removed.")
     assert labels() == [[], [], []]
 
 
@@ -185,32 +196,32 @@ def test_details_and_tags_are_editable_and_markup_is_escaped(console, ssm, path)
         Tags=tag_list(old="x"),
     )
     console.load("parameters", folder=path).sign_in()
-    console.sees(MARKUP, "old=x")
+    console.assert_text(MARKUP, "old=x")
     console.follow("motd")
-    expect(console.front.locator("pre").first).to_have_text(MARKUP)
+    expect(console.active_area.locator("pre").first).to_have_text(MARKUP)
     console.press("Edit details")
     console.enter("Description", "")
-    console.unfold("Tier, expiry and reminders")
+    console.expand("Tier, expiry and reminders")
     # Fill these fields directly: each part of a date input is a tab stop, which `Console` cannot count.
     expiry, days = (
-        console.front.get_by_label(label, exact=True) for label in ("Expires", "Remind days before it expires")
+        console.active_area.get_by_label(label, exact=True) for label in ("Expires", "Remind days before it expires")
     )
     days.fill("14")
     console.press("Save")
-    console.sees("needs an expiry")
+    console.assert_text("needs an expiry")
     expiry.fill("2099-01-02T12:00")
     days.press("Enter")
-    console.sees("14 days before it expires", "After 36 hours without a change", "2 Jan 2099")
-    assert "Description" not in described(ssm, name) and get(ssm, name)["Value"] == MARKUP
+    console.assert_text("14 days before it expires", "After 36 hours without a change", "2 Jan 2099")
+    assert "Description" not in describe_parameter(ssm, name) and get(ssm, name)["Value"] == MARKUP
 
     console.follow("History")
-    console.sees(MARKUP)
+    console.assert_text(MARKUP)
     expect(console.page.locator("main :is(img, b)")).to_have_count(0)
     console.follow("Tags")
     console.press("Edit tags")
     console.enter("Key of tag 1", "new")
     console.press("Save")
-    console.sees("The tags are saved.")
+    console.assert_text("The tags are saved.")
     assert tags(ssm, name) == {"new": "x"}
 
 
@@ -219,18 +230,18 @@ def test_path_reader_can_read_only_that_path(console, node, ssm, path, person):
     value = put(ssm, f"{path}/app/password", Type="SecureString")
     put(ssm, f"{path}/other/password")
     console.load("parameters").sign_in(person(statement("Allow", "GetParameter", arn(node, f"{path}/app/*"))))
-    console.lacks("Store a new parameter", "ssm:PutParameter")
+    console.assert_disabled("Store a new parameter", "ssm:PutParameter")
     for only in f"{path[1:]}/", "app/", "password":
-        console.lists([only])
+        console.assert_rows([only])
         console.follow(only)
-    console.lacks("Edit value", "ssm:PutParameter")
-    console.lacks("Delete parameter", "ssm:DeleteParameter")
+    console.assert_disabled("Edit value", "ssm:PutParameter")
+    console.assert_disabled("Delete parameter", "ssm:DeleteParameter")
     console.press("Retrieve value")
-    console.sees(value)
+    console.assert_text(value)
     console.follow("History")
-    console.sees("ask an administrator of your account for ssm:GetParameterHistory")
+    console.assert_text("ask an administrator of your account for ssm:GetParameterHistory")
     console.go("parameters", f"{path}/other/password")
-    console.lacks("Retrieve value", "ssm:GetParameter")
+    console.assert_disabled("Retrieve value", "ssm:GetParameter")
 
 
 @LONG
@@ -239,7 +250,7 @@ def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, 
     console.load("parameters").sign_in(
         person(statement("Allow", "*", arn(node, f"{path}/*")), statement("Deny", "DescribeParameters"))
     )
-    console.sees("ssm:DescribeParameters", "You can open a parameter")
+    console.assert_text("ssm:DescribeParameters", "You can open a parameter")
     console.press("Store a new parameter")
     console.enter("Name", name)
     console.enter("Value", "one")
@@ -248,12 +259,12 @@ def test_path_writer_can_edit_without_list_permission(console, node, ssm, path, 
     console.press("Save")
     console.follow("History")
     console.press("Restore version 1", "Restore")
-    console.sees("is current again")
+    console.assert_text("is current again")
     assert [version["Value"] for version in history(ssm, name)] == ["one", "two", "one"]
 
 
 @pytest.fixture(scope="module")
-def shop(ssm):
+def sample_data(ssm):
     """Creates sample data for the pages to show."""
     soon = (datetime.now(timezone.utc) + timedelta(days=12)).strftime("%Y-%m-%dT%H:%M:%SZ")
     expiry = json.dumps(
@@ -293,30 +304,30 @@ def shop(ssm):
 
 
 @LONG
-def test_list_accessibility_and_layout(window, shop):
-    check(window().load("parameters", folder="/prod/shop/").sign_in(), "parameters")
+def test_list_accessibility_and_layout(window, sample_data):
+    check_accessibility(window().load("parameters", folder="/prod/shop/").sign_in(), "parameters")
 
 
 @LONG
-def test_other_pages_accessibility_and_layout(window, shop):
+def test_other_pages_accessibility_and_layout(window, sample_data):
     console = window().load("parameters", create="/prod/shop/").sign_in()
-    check(console, "parameter-new")
+    check_accessibility(console, "parameter-new")
     console.go("parameters", "/prod/shop/origins")
-    check(console, "parameter-list-value")
+    check_accessibility(console, "parameter-list-value")
     console.go("parameters", "/prod/shop/stripe-key")
-    check(console, "parameter")
+    check_accessibility(console, "parameter")
     console.press("Edit details")
     for part in "Encryption", "Checks of the value", "Tier, expiry and reminders":
-        console.unfold(part)
-    check(console, "parameter-details")
+        console.expand(part)
+    check_accessibility(console, "parameter-details")
     for name, title in ("Edit value", "edit"), ("Delete parameter", "delete"):
         console.press("Cancel", name)
-        check(console, f"parameter-{title}")
+        check_accessibility(console, f"parameter-{title}")
     console.press("Cancel")
     for tab in "tags", "activity", "history":
         console.go("parameters", "/prod/shop/api-url", tab)
-        check(console, f"parameter-{tab}")
+        check_accessibility(console, f"parameter-{tab}")
     for name, dismiss in ("Show", "Close"), ("Compare", "Close"), ("Restore", "Cancel"), ("Add label to", "Cancel"):
         console.press(f"{name} version 1")
-        check(console, f"parameter-{name.split()[0].lower()}")
+        check_accessibility(console, f"parameter-{name.split()[0].lower()}")
         console.press(dismiss)

@@ -3,10 +3,10 @@
 import json
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.marks import LONG
 from support.node import ACCOUNT
@@ -54,8 +54,8 @@ def test_console_grants_match_the_cli_and_the_list_explains_access(console, node
         Condition={"StringEquals": {"aws:UserAgent": MARKUP}},
     )
     iam.put_role_policy(RoleName=f"role-{name}", PolicyName="own", PolicyDocument=by_agent)
-    client = as_somebody(node, iam.create_access_key(UserName=name)["AccessKey"])
-    console.load("secrets", secret, "permissions").sign_in().sees("The root needs no policy", MARKUP)
+    client = client_with_credentials(node, iam.create_access_key(UserName=name)["AccessKey"])
+    console.load("secrets", secret, "permissions").sign_in().assert_text("The root needs no policy", MARKUP)
     expect(console.row(f"team-{name}")).to_have_count(0)
 
     grant(console, "Group", f"team-{name}", "Read and write", f"{name}/*")
@@ -64,7 +64,7 @@ def test_console_grants_match_the_cli_and_the_list_explains_access(console, node
     grant(console, "Role", f"role-{name}", "Read", secret)
     expect(console.row(f"role-{name}")).to_contain_text("YesConditional")
     expect(console.row(f"role-{name}")).to_contain_text("Can be assumed by 1 principal")
-    check(console, "who-has-access")
+    check_accessibility(console, "who-has-access")
     assert not cli_grant_changes(node, "--group", f"team-{name}", "--write", f"{name}/*")
     assert not cli_grant_changes(node, "--role", f"role-{name}", "--read", secret)
     assert iam.get_role_policy(RoleName=f"role-{name}", PolicyName="own")["PolicyDocument"] == json.loads(by_agent)
@@ -81,7 +81,7 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
     edited = document(READ, Resource="arn:aws:secretsmanager:*:*:secret:" + "x" * 1_800)
     iam.put_user_policy(UserName=name, PolicyName=policy, PolicyDocument=edited)
     grant(console.load("secrets", secret, "permissions").sign_in(), "User", name, "Read", secret)
-    console.sees(f"Somebody has changed the policy {policy}")
+    console.assert_text(f"Somebody has changed the policy {policy}")
     for pattern, advice in (
         (f"{name}/", f"write {name}/*"),
         ("arn:aws:x", "not an ARN"),
@@ -90,10 +90,10 @@ def test_grant_overwrites_nothing_and_falls_back_to_a_managed_policy(console, no
     ):
         console.enter("Secrets", pattern)
         console.press("Grant")
-        console.sees(advice)
+        console.assert_text(advice)
     console.enter("Secrets", f"{name}/*")
     console.press("Grant")
-    console.sees("Access is granted", f"managed policy conclave-read-{name}")
+    console.assert_text("Access is granted", f"managed policy conclave-read-{name}")
     assert iam.get_user_policy(UserName=name, PolicyName=policy)["PolicyDocument"] == json.loads(edited)
     assert not cli_grant_changes(node, "--user", name, "--read", f"{name}/*")
 
@@ -103,26 +103,26 @@ def test_the_resource_policy_is_built_checked_and_saved(console, sm, iam, name, 
     console.load("secrets", secret, "permissions").sign_in()
     console.enter("ARN of a user or role", reader)
     console.press("Check")
-    console.sees("no policy allows it")
+    console.assert_text("no policy allows it")
     console.enter("Policy", json.dumps(json.loads(document(READ, Principal="*", Resource="*")), indent=2))
     console.press("Validate")
-    console.sees("Line 7: ", "grants Public access")
+    console.assert_text("Line 7: ", "grants Public access")
     console.enter("Policy", "")
-    console.unfold("Add a common statement")
+    console.expand("Add a common statement")
     console.enter("User, role or account", reader)
     console.press("Save policy")
-    console.sees("is not in the policy yet")
+    console.assert_text("is not in the policy yet")
     console.press("Add to the policy", "Validate")
-    console.sees("The policy is valid")
+    console.assert_text("The policy is valid")
     console.press("Check")
-    console.sees("Allowed.")
+    console.assert_text("Allowed.")
     console.press("Save policy")
     expect(console.row(name).first).to_contain_text("By statement 1 of the secret's own policy")
 
     theirs = document(READ, Principal={"AWS": ACCOUNT}, Resource="*")
     sm.put_resource_policy(SecretId=secret, ResourcePolicy=theirs)
     console.press("Save policy")
-    console.sees("Somebody has changed this policy")
+    console.assert_text("Somebody has changed this policy")
     assert sm.get_resource_policy(SecretId=secret)["ResourcePolicy"] == theirs
 
 
@@ -135,7 +135,7 @@ def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secr
     editor.fill(document(READ, Principal={"AWS": reader}, Resource="*"))
     console.enter("ARN of a user or role", reader)
     console.press("Check")
-    console.sees("Allowed.")
+    console.assert_text("Allowed.")
     console.page.route(
         "**/*",
         lambda route: (
@@ -146,8 +146,8 @@ def test_editing_the_policy_clears_earlier_check_results(window, iam, name, secr
         console.press("Validate")
     editor.fill(document(READ, Principal="*", Resource="*"))
     held[0].fallback()
-    console.misses("The policy is valid")
-    console.misses("Allowed.")
+    console.assert_no_text("The policy is valid")
+    console.assert_no_text("Allowed.")
 
 
 @LONG
@@ -159,7 +159,7 @@ def test_delete_resource_policy_permission_suffices_to_remove_a_policy(window, s
     console = window().load("secrets", secret, "permissions").sign_in(user(document(rights, Resource=arn)))
     console.enter("Policy", "")
     console.press("Save policy")
-    console.lacks("Save policy", "secretsmanager:PutResourcePolicy")
+    console.assert_disabled("Save policy", "secretsmanager:PutResourcePolicy")
     assert "ResourcePolicy" not in sm.get_resource_policy(SecretId=secret)
 
 
@@ -172,12 +172,12 @@ def test_the_root_can_remove_a_policy_that_denies_everything(window, sm, name):
     console = window().load("secrets", name).sign_in()
     console.enter("Policy", "")
     console.press("Save policy", "Retrieve value")
-    console.sees("back")
+    console.assert_text("back")
     assert "ResourcePolicy" not in sm.get_resource_policy(SecretId=name)
 
 
 @LONG
 def test_folder_reader_sees_the_permissions_that_the_tab_needs(console, reader, name, secret):
     console.load("secrets", secret, "permissions").sign_in(reader(f"{name}/"))
-    console.sees("for conclave:ListSecretAccess", "for secretsmanager:GetResourcePolicy")
-    console.lacks("Grant access", "iam:PutRolePolicy")
+    console.assert_text("for conclave:ListSecretAccess", "for secretsmanager:GetResourcePolicy")
+    console.assert_disabled("Grant access", "iam:PutRolePolicy")

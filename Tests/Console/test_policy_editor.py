@@ -5,7 +5,7 @@ import json
 import pytest
 from playwright.sync_api import expect
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.keys import outcome
 from support.marks import LONG
 from support.node import ACCOUNT
@@ -27,8 +27,8 @@ def last_line_with(text, part):
 
 
 def assert_line_marked(console, line):
-    expect(console.front.locator(".faulty")).to_have_count(1)
-    expect(console.front.locator(".line").nth(line - 1)).to_have_class("line faulty")
+    expect(console.active_area.locator(".faulty")).to_have_count(1)
+    expect(console.active_area.locator(".line").nth(line - 1)).to_have_class("line faulty")
 
 
 @LONG
@@ -80,7 +80,7 @@ def test_syntax_errors_and_refusals_are_shown_at_their_line(console, name, noun,
         console.enter(label, text)
         console.press("Create")
         line = last_line_with(text, culprit)
-        console.sees(sentence, f"Line {line}")
+        console.assert_text(sentence, f"Line {line}")
         assert_line_marked(console, line)
 
 
@@ -98,9 +98,9 @@ def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, na
         sm.create_secret(Name=f"{name}/{secret}", SecretString="x")
     node.client(service="ssm").put_parameter(Name=f"/{name}/port", Value="1", Type="String")
     console.load("access", "policies", arn).sign_in().press("Edit policy")
-    expect(console.front.locator(".policy .deny")).to_have_text('"Deny"')
-    expect(console.front.locator(".policy .literal")).to_have_text("1.10")
-    console.unfold("Add a common statement")
+    expect(console.active_area.locator(".policy .deny")).to_have_text('"Deny"')
+    expect(console.active_area.locator(".policy .literal")).to_have_text("1.10")
+    console.expand("Add a common statement")
     for statement, label, text in (
         ("Read secrets", "Secrets", f"{name}/*"),
         ("Deny all access to secrets", "Secrets", f"{name}/closed"),
@@ -111,25 +111,25 @@ def test_form_adds_statements_and_keeps_existing_ones(console, node, iam, sm, na
         console.page.keyboard.press("Enter")
     console.choose("Statement", "List the names of all secrets")
     console.press("Add to the policy", "Add to the policy", "Save")
-    console.sees("The policy is saved", '"arn:aws:s3:::<b>x</b>"', "1.10")
+    console.assert_text("The policy is saved", '"arn:aws:s3:::<b>x</b>"', "1.10")
     statements = iam.get_policy_version(PolicyArn=arn, VersionId="v2")["PolicyVersion"]["Document"]["Statement"]
     assert (statements[0], len(statements)) == (json.loads(own), 6)
     key = iam.create_access_key(UserName=name)["AccessKey"]
-    client = as_somebody(node, key)
+    client = client_with_credentials(node, key)
     assert [outcome(client.get_secret_value, SecretId=f"{name}/{each}") for each in ("open", "closed")] == [
         "ok",
         "AccessDeniedException",
     ]
     assert (
         outcome(client.list_secrets)
-        == outcome(as_somebody(node, key, "ssm").get_parameters_by_path, Path=f"/{name}")
+        == outcome(client_with_credentials(node, key, "ssm").get_parameters_by_path, Path=f"/{name}")
         == "ok"
     )
 
     console.press("Edit policy")
     iam.create_policy_version(PolicyArn=arn, PolicyDocument=document("s3:*", Resource="*"), SetAsDefault=True)
     console.press("Save")
-    console.sees("Somebody has changed this policy")
+    console.assert_text("Somebody has changed this policy")
 
 
 @LONG
@@ -138,7 +138,7 @@ def test_deny_statements_from_the_form_take_effect(console, node, sm, iam, user,
     keys = [user(document("secretsmanager:GetSecretValue", Resource="*")) for _ in range(2)]
 
     def reads():
-        return [outcome(as_somebody(node, key).get_secret_value, SecretId=name) == "ok" for key in keys]
+        return [outcome(client_with_credentials(node, key).get_secret_value, SecretId=name) == "ok" for key in keys]
 
     console.load("secrets", name, "permissions").sign_in()
     for statement, label, text, expected in (
@@ -151,9 +151,9 @@ def test_deny_statements_from_the_form_take_effect(console, node, sm, iam, user,
         ("Deny reading from other networks", "Networks", "10.0.0.0/8, 127.0.0.0/8", [True, False]),
         ("Deny reading from other networks", "Networks", "10.0.0.0/8", [False, False]),
     ):
-        console.unfold("Add a common statement")
+        console.expand("Add a common statement")
         console.choose("Statement", statement)
         console.enter(label, text)
         console.press("Add to the policy", "Save policy")
-        console.sees("The policy is saved")
+        console.assert_text("The policy is saved")
         assert reads() == expected

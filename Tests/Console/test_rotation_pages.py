@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
-from rotating import begin, finish, own_node
+from rotating import begin_rotation, finish_rotation, own_node
 
-from support.functions import Turn, call, command, register, rotation
+from support.functions import Invocation, call, command, register, rotation
 from support.identities import document
 from support.marks import LONG
 from support.node import new_token, new_value
@@ -37,54 +37,56 @@ def iam(node):
 
 @LONG
 def test_a_failing_rotation_is_retried_paused_and_resumed(console, node, sm, name):
-    function = begin(node, name)
+    function = begin_rotation(node, name)
     value = new_value()
     console.load("secrets", name, "rotation").sign_in()
-    console.sees("The step createSecret waits for a runner.", "conclave function runner")
-    Turn(node, function).end(MARKUP)
-    console.sees("The rotation fails at createSecret.", "Rotation failing", MARKUP, "The old value is still current.")
-    expect(console.front.locator("main .good, main b, main img")).to_have_count(0)
+    console.assert_text("The step createSecret waits for a runner.", "conclave function runner")
+    Invocation(node, function).end(MARKUP)
+    console.assert_text(
+        "The rotation fails at createSecret.", "Rotation failing", MARKUP, "The old value is still current."
+    )
+    expect(console.active_area.locator("main .good, main b, main img")).to_have_count(0)
     console.press("Retry now")
-    console.sees("The retry has begun.")
+    console.assert_text("The retry has begun.")
     console.press("Pause", "Pause")
-    console.sees("The rotation is paused at createSecret.")
+    console.assert_text("The rotation is paused at createSecret.")
     assert rotation(node, name)["State"] == "paused"
     console.press("Resume")
-    finish(node, function, value)
-    console.sees("Rotates", "Succeeded", "finishSecret", "Every 30 days")
+    finish_rotation(node, function, value)
+    console.assert_text("Rotates", "Succeeded", "finishSecret", "Every 30 days")
     assert sm.get_secret_value(SecretId=name)["SecretString"] == value
     console.follow("Versions")
-    console.sees(f"{function.split(':')[-1]} as role")
+    console.assert_text(f"{function.split(':')[-1]} as role")
 
 
 @LONG
 def test_a_rotation_that_is_abandoned_after_set_secret_stays_red_until_a_check_passes(console, node, name):
-    function = begin(node, name)
-    finish(node, function)
+    function = begin_rotation(node, name)
+    finish_rotation(node, function)
     console.load("secrets", name, "rotation").sign_in().press("Rotate now", "Rotate")
-    finish(node, function, "second", steps=2)
-    console.sees("The function has set the new password")
+    finish_rotation(node, function, "second", steps=2)
+    console.assert_text("The function has set the new password")
     console.press("Abandon")
-    console.sees("The database has the new password already")
+    console.assert_text("The database has the new password already")
     console.press("Abandon")
-    console.sees("A rotation was abandoned after setSecret.", "Rotation failing")
+    console.assert_text("A rotation was abandoned after setSecret.", "Rotation failing")
     console.press("Check the login")
-    Turn(node, function).end()
-    console.sees("The check passed", "Rotates")
-    expect(console.front.locator(".notice.good", has_text="The check passed")).to_have_count(0)
+    Invocation(node, function).end()
+    console.assert_text("The check passed", "Rotates")
+    expect(console.active_area.locator(".notice.good", has_text="The check passed")).to_have_count(0)
     console.press("Turn off", "Turn on again", "Turn on rotation")
-    console.sees("Rotation is on.")
+    console.assert_text("Rotation is on.")
     assert rotation(node, name)["RotationEnabled"]
 
 
 @LONG
 def test_an_edit_abandons_a_rotation_only_after_a_warning(console, node, sm, name):
-    finish(node, begin(node, name), steps=2)
+    finish_rotation(node, begin_rotation(node, name), steps=2)
     console.load("secrets", name).sign_in().press("Edit value", "Save")
-    console.sees("Saving abandons that rotation.")
+    console.assert_text("Saving abandons that rotation.")
     assert rotation(node, name)["State"] == "waiting"
     console.press("Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert rotation(node, name)["Events"][-1]["Kind"] == "abandoned"
 
 
@@ -93,39 +95,39 @@ def test_a_schedule_is_edited_and_untouched_rules_stay_as_written(console, node,
     function = register(node)
     sm.create_secret(Name=name, SecretString=new_value())
     sm.rotate_secret(SecretId=name, RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 7})
-    finish(node, function)
+    finish_rotation(node, function)
     console.load("secrets", name, "rotation").sign_in().press("Edit schedule", "Save")
-    console.sees("The schedule is saved.")
+    console.assert_text("The schedule is saved.")
     assert rotation(node, name)["RotationRules"] == {"AutomaticallyAfterDays": 7}
     console.press("Edit schedule")
     console.enter("Days", "90")
     console.press("Save")
-    console.sees("The schedule is saved.", "Every 90 days")
+    console.assert_text("The schedule is saved.", "Every 90 days")
     assert rotation(node, name)["RotationRules"]["ScheduleExpression"] == "rate(90 days)"
 
 
 def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name):
-    finish(node, working := begin(node, f"{name}/a"))
+    finish_rotation(node, working := begin_rotation(node, f"{name}/a"))
     failing = command(node, "function", "create", name, "--kind", "valkey", "--secret", f"{name}/*").stdout.strip()
-    Turn(node, begin(node, f"{name}/z", failing, "cron(0 16 ? * SAT *)")).end("refused")
+    Invocation(node, begin_rotation(node, f"{name}/z", failing, "cron(0 16 ? * SAT *)")).end("refused")
     call(node, "ReceiveInvocations", ReceiptId=new_token(), Runner=f"<b>{name}</b>", Functions=["<i>none</i>"])
     console.load("rotation").sign_in()
     expect(console.row(name)).to_have_text(
         [re.compile(f"{name}/z.*failing.*Every Saturday from 16:00 UTC"), re.compile(f"{name}/a.*Rotates")]
     )
-    check(console, "rotations-few")
+    check_accessibility(console, "rotations-few")
     console.follow("Runners")
     expect(console.row(f"<b>{name}</b>")).to_contain_text("<i>none</i>")
     console.follow("Functions")
     expect(console.row(working.split(":")[-1])).to_contain_text(f"{name}/a")
     console.press(f"Delete {name}", "Delete")
-    console.sees(f"{name} rotates {name}/z")
+    console.assert_text(f"{name} rotates {name}/z")
     node.client().cancel_rotate_secret(SecretId=f"{name}/z")
     console.press("Delete")
-    console.sees("That rotation is paused midway.")
+    console.assert_text("That rotation is paused midway.")
     call(node, "AbandonRotation", SecretId=f"{name}/z")
     console.press("Delete")
-    console.sees("The function is deleted.")
+    console.assert_text("The function is deleted.")
     assert name not in str([iam.list_roles()["Roles"], node.client(service="lambda").list_functions()["Functions"]])
 
     paused = {"Rotations": [{**rotation(node, f"{name}/a"), "ClusterPaused": True}]}
@@ -139,47 +141,47 @@ def test_the_page_lists_rotations_functions_and_runners(console, node, iam, name
 
 @LONG
 def test_missing_permissions_are_named(console, window, reader, user, node, name):
-    Turn(node, begin(node, f"{name}/db")).end(MARKUP)
+    Invocation(node, begin_rotation(node, f"{name}/db")).end(MARKUP)
     console.load("secrets", f"{name}/db", "rotation").sign_in(reader(f"{name}/"))
-    console.sees("Every 30 days", "Rotation state unknown", "conclave:DescribeRotation")
-    console.misses(MARKUP)
-    console.lacks("Rotate now", "secretsmanager:RotateSecret")
-    console.lacks("Turn off", "secretsmanager:CancelRotateSecret")
+    console.assert_text("Every 30 days", "Rotation state unknown", "conclave:DescribeRotation")
+    console.assert_no_text(MARKUP)
+    console.assert_disabled("Rotate now", "secretsmanager:RotateSecret")
+    console.assert_disabled("Turn off", "secretsmanager:CancelRotateSecret")
     console.go("rotation", "setup", secret=f"{name}/db", kind="generated")
-    console.lacks("Create the function", "lambda:GetFunctionConfiguration")
+    console.assert_disabled("Create the function", "lambda:GetFunctionConfiguration")
     for view, right in (
         ((), "conclave:ListRotations"),
         (("functions",), "lambda:ListFunctions"),
         (("runners",), "conclave:ListRunners"),
     ):
         console.go("rotation", *view)
-        console.sees(right)
-    console.lacks("Set up rotation", "secretsmanager:RotateSecret")
+        console.assert_text(right)
+    console.assert_disabled("Set up rotation", "secretsmanager:RotateSecret")
 
     watcher = user(document(["secretsmanager:DescribeSecret", "conclave:DescribeRotation"], Resource="*"))
     other = window().load("secrets", f"{name}/db", "rotation").sign_in(watcher)
-    other.lacks("Retry now", "conclave:RetryRotation")
-    other.lacks("Abandon", "conclave:AbandonRotation")
-    other.lacks("Check the login", "conclave:TestRotation")
+    other.assert_disabled("Retry now", "conclave:RetryRotation")
+    other.assert_disabled("Abandon", "conclave:AbandonRotation")
+    other.assert_disabled("Check the login", "conclave:TestRotation")
 
 
 @LONG
 def test_failing_rotation_is_listed_first_across_pages(window, fresh_node):
     function = register(fresh_node)
     for number in range(105):
-        begin(fresh_node, f"app/{number:03}", function)
-    Turn(fresh_node, begin(fresh_node, "zoo/db")).end("refused")
+        begin_rotation(fresh_node, f"app/{number:03}", function)
+    Invocation(fresh_node, begin_rotation(fresh_node, "zoo/db")).end("refused")
     console = window(fresh_node).load("rotation").sign_in()
-    console.lists(["zoo/db", *(f"app/{number:03}" for number in range(100))])
+    console.assert_rows(["zoo/db", *(f"app/{number:03}" for number in range(100))])
     console.press("Load more")
-    console.lists(["zoo/db", *(f"app/{number:03}" for number in range(105))])
+    console.assert_rows(["zoo/db", *(f"app/{number:03}" for number in range(105))])
 
 
 @LONG
 def test_accessibility_and_layout(window, fresh_node):
     node = fresh_node
     console = window(node).load("rotation", "runners").sign_in()
-    check(console, "runners-none")
+    check_accessibility(console, "runners-none")
 
     def function(name, kind, secret):
         return command(node, "function", "create", name, "--kind", kind, "--secret", secret).stdout.strip()
@@ -190,22 +192,24 @@ def test_accessibility_and_layout(window, fresh_node):
         ("prod/shop/cache", "cron(0 2 ? 1/3 SUN#1 *)"),
         ("staging/shop/cache", "rate(12 hours)"),
     ):
-        finish(node, begin(node, secret, cache, expression))
-    begin(node, "prod/auth/jwt-signing-key", function("signing-key", "generated", "prod/auth/*"), "rate(90 days)")
-    finish(node, begin(node, "prod/payments/orders-db", orders, "cron(0 16 ? * SAT *)"), steps=1)
-    Turn(node, orders).end(
+        finish_rotation(node, begin_rotation(node, secret, cache, expression))
+    begin_rotation(
+        node, "prod/auth/jwt-signing-key", function("signing-key", "generated", "prod/auth/*"), "rate(90 days)"
+    )
+    finish_rotation(node, begin_rotation(node, "prod/payments/orders-db", orders, "cron(0 16 ? * SAT *)"), steps=1)
+    Invocation(node, orders).end(
         'Network failed: connection to server at "db.example.org", port 5432 failed: Connection refused'
     )
     for title, address in {"rotations": (), "functions": ("functions",), "runners": ("runners",)}.items():
         console.go("rotation", *address)
-        check(console, title)
+        check_accessibility(console, title)
     console.go("secrets", "prod/payments/orders-db", "rotation")
-    check(console, "rotation-failing")
+    check_accessibility(console, "rotation-failing")
     for label in ("Pause", "Abandon"):
         console.press(label)
-        check(console, f"rotation-{label.lower()}")
+        check_accessibility(console, f"rotation-{label.lower()}")
         console.press("Cancel")
     console.go("secrets", "prod/shop/cache", "rotation")
-    check(console, "rotation-idle")
+    check_accessibility(console, "rotation-idle")
     console.press("Edit schedule")
-    check(console, "rotation-schedule")
+    check_accessibility(console, "rotation-schedule")

@@ -7,16 +7,16 @@ import re
 from datetime import datetime
 
 import pytest
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 from rotating import own_node
 
-from support.databases import PostgreSQL, serving
-from support.functions import Turn, command, register, rotation
+from support.databases import PostgreSQL, running_database
+from support.functions import Invocation, command, register, rotation
 from support.identities import document
 from support.marks import LONG
 from support.node import new_value
-from support.runner import running
+from support.runner import running_runner
 
 pytestmark = pytest.mark.about("rotation")
 
@@ -91,10 +91,10 @@ def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, 
     console.follow("Random value")
     console.enter("Function name", f"{name}-key")
     console.enter("Key", "key")
-    console.unfold("More settings")
+    console.expand("More settings")
     console.enter("Password length", "48")
     console.press("Create the function")
-    console.sees(
+    console.assert_text(
         "The function is created.",
         NO_RUNNER,
         f"conclave function runner --endpoint-url '{node.endpoint}' --region {node.region}",
@@ -102,17 +102,17 @@ def test_rotation_setup_can_be_interrupted_and_resumed(console, node, sm, name, 
 
     console.go("secrets", f"{name}/key", "rotation")
     console.page.reload()
-    console.sees("A set-up is half done.", "Rotation is off")
+    console.assert_text("A set-up is half done.", "Rotation is off")
     console.follow("Continue the set-up")
     console.press("Check the login")
-    console.sees("The check waits for a runner.")
-    with running(node, tmp_path, "--function", f"{name}-key"):
-        console.sees("The check passed")
-        console.misses("No runner")
+    console.assert_text("The check waits for a runner.")
+    with running_runner(node, tmp_path, "--function", f"{name}-key"):
+        console.assert_text("The check passed")
+        console.assert_no_text("No runner")
         console.press("Choose a schedule")
-        console.sees("Every 30 days")
+        console.assert_text("Every 30 days")
         console.press("Turn on rotation")
-        console.sees("Rotates", "Succeeded", "Every 30 days")
+        console.assert_text("Rotates", "Succeeded", "Every 30 days")
     value = value_of(sm, f"{name}/key")
     assert (value["issuer"], len(value["key"])) == ("shop", 48)
 
@@ -146,7 +146,9 @@ def test_console_creates_the_same_function_as_the_cli(window, node, sm, iam, nam
     for label, text in {"Function name": "page-{}", **entries}.items():
         console.enter(label, text.format(name))
     console.press("Create the function")
-    console.sees("The function is created.", "--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER)
+    console.assert_text(
+        "The function is created.", "--allow-url-host=rotate.example.org" if "URL" in entries else NO_RUNNER
+    )
     made = command(
         node, "function", "create", f"shell-{name}", "--secret", f"{name}/app", *options.format(name).split()
     )
@@ -170,7 +172,7 @@ def test_denied_function_creation_leaves_no_role_and_no_new_value(window, user, 
     console = window().load("rotation", "setup", secret=name, kind="valkey").sign_in(key)
     console.enter("Administrator's secret", f"{name}/keeper")
     console.press("Create the function")
-    console.sees("You are not allowed to do this.", "lambda:AddPermission")
+    console.assert_text("You are not allowed to do this.", "lambda:AddPermission")
     assert name not in str([iam.list_roles()["Roles"], node.client(service="lambda").list_functions()["Functions"]])
     assert value_of(sm, name) == {"masterarn": "former"}
 
@@ -184,8 +186,8 @@ def test_existing_function_is_granted_its_missing_permissions(console, node, sm,
     console.follow("An existing function")
     console.choose("Function", f"{name} · Random value")
     console.press("Next", "Check the login", "Let Secrets Manager invoke it", "Let it rotate this secret")
-    Turn(node, name).end("Login failed: <b>no</b> such user")
-    console.sees("The check failed", "<b>no</b> such user", "Check the user, the password")
+    Invocation(node, name).end("Login failed: <b>no</b> such user")
+    console.assert_text("The check failed", "<b>no</b> such user", "Check the user, the password")
     expect(console.control("Skip the check")).to_be_visible()
     assert command(node, "function", "delete", name).returncode == 0
 
@@ -197,7 +199,7 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     console.load("rotation", "setup", secret=name, function=function, step="schedule").sign_in()
 
     def column(number):
-        times = console.front.locator(f".dates td:nth-child({number}) time:first-child").evaluate_all(
+        times = console.active_area.locator(f".dates td:nth-child({number}) time:first-child").evaluate_all(
             "all => all.map(each => each.dateTime)"
         )
         return [datetime.fromisoformat(each) for each in times]
@@ -205,22 +207,22 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
     for choices, words, expression, pattern in SCHEDULES:
         for label, option in choices.items():
             console.choose(label, option)
-        console.sees(words, expression)
+        console.assert_text(words, expression)
         starts = column(3)
         assert len(set(starts)) == 5 and starts == sorted(starts)
         assert all(re.search(pattern, f"{start:%a %d %b %H:%M}") for start in starts), (expression, starts)
     console.choose("Rotate", "By a rate or cron expression")
-    expect(console.front.get_by_label("Expression", exact=True)).to_have_value(SCHEDULES[-1][2])
+    expect(console.active_area.get_by_label("Expression", exact=True)).to_have_value(SCHEDULES[-1][2])
     console.enter("Expression", "rate(1 hour)")
-    console.sees("A rate must be in hours or days, from 4 hours to 1000 days.")
+    console.assert_text("A rate must be in hours or days, from 4 hours to 1000 days.")
     console.enter("Expression", "cron(0 5 29 FEB ? *)")
     console.enter("Window in hours", "2")
     console.tick("Also rotate now")
-    console.sees("29 Feb")
+    console.assert_text("29 Feb")
     shown = column(1)[0]
     console.press("Turn on rotation")
-    Turn(node, function).end()
-    console.sees("The check passed", "Not rotated yet", "within 2 hours")
+    Invocation(node, function).end()
+    console.assert_text("The check passed", "Not rotated yet", "within 2 hours")
     found = rotation(node, name)
     assert found["NextTryDate"] == pytest.approx(shown.timestamp(), abs=0.002)
     assert (found["RotationRules"]["ScheduleExpression"], found["RotationRules"]["Duration"]) == (
@@ -232,29 +234,29 @@ def test_schedule_preview_matches_the_nodes_dates(console, node, sm, name):
 @LONG
 def test_postgresql_rotation_works_end_to_end(console, node, sm, name, tmp_path):
     with (
-        serving(PostgreSQL) as database,
-        running(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"),
+        running_database(PostgreSQL) as database,
+        running_runner(node, tmp_path, "--trust-file", database.authority.file, "--function", f"{name}-app"),
     ):
         first = database.new_user()
         sm.create_secret(Name=f"{name}/keeper", SecretString=json.dumps(database.administrator))
-        sm.create_secret(Name=f"{name}/app", SecretString=json.dumps(first.but(password=new_value())))
+        sm.create_secret(Name=f"{name}/app", SecretString=json.dumps(first.with_changes(password=new_value())))
         console.load("secrets", f"{name}/app", "rotation").sign_in().press("Set up rotation")
         console.follow("PostgreSQL, alternating users")
         console.enter("Function name", f"{name}-app")
         console.enter("Administrator's secret", f"{name}/keeper")
         console.press("Create the function", "Check the login")
-        console.sees("The check failed", "Login failed")
+        console.assert_text("The check failed", "Login failed")
         sm.put_secret_value(
             SecretId=f"{name}/app",
             SecretString=json.dumps({**value_of(sm, f"{name}/app"), "password": first["password"]}),
         )
         console.press("Check the login")
-        console.sees("The check passed")
+        console.assert_text("The check passed")
         console.press("Choose a schedule")
         console.choose("Rotate", "Weekly")
         console.press("Turn on rotation")
-        console.sees("Rotates", "Succeeded", "Every Tuesday from 09:00 UTC")
-        second = first.but(**value_of(sm, f"{name}/app"))
+        console.assert_text("Rotates", "Succeeded", "Every Tuesday from 09:00 UTC")
+        second = first.with_changes(**value_of(sm, f"{name}/app"))
         assert (
             second["username"] == f"{first['username']}_clone" and database.accepts(second) and database.accepts(first)
         )
@@ -268,26 +270,26 @@ def test_accessibility_and_layout(window, node, sm):
     for each in (secret, "prod/payments/db-admin"):
         sm.create_secret(Name=each, SecretString=json.dumps({"engine": "postgres", "password": new_value()}))
     console = window().load("rotation", "setup").sign_in()
-    check(console, "setup-secret")
+    check_accessibility(console, "setup-secret")
     console.go("rotation", "setup", secret=secret)
-    check(console, "setup-kind")
+    check_accessibility(console, "setup-kind")
     for kind in ("url", "generated", "postgresql-alternating-users"):
         console.go("rotation", "setup", secret=secret, kind=kind)
-        console.unfold("More settings")
-        check(console, f"setup-{kind}")
+        console.expand("More settings")
+        check_accessibility(console, f"setup-{kind}")
     console.enter("Administrator's secret", "prod/payments/db-admin")
     console.press("Create the function", "Check the login")
-    check(console, "setup-check-waiting")
-    Turn(node, "prod-payments-orders-db").end('Login failed: password authentication failed for user "orders"')
-    console.sees("The check failed")
-    check(console, "setup-check-failed")
+    check_accessibility(console, "setup-check-waiting")
+    Invocation(node, "prod-payments-orders-db").end('Login failed: password authentication failed for user "orders"')
+    console.assert_text("The check failed")
+    check_accessibility(console, "setup-check-failed")
     console.press("Skip the check")
     console.choose("Rotate", "On a weekday of the month")
-    check(console, "setup-schedule")
+    check_accessibility(console, "setup-schedule")
     console.go("rotation", "setup", secret=secret, kind="existing")
-    check(console, "setup-existing")
+    check_accessibility(console, "setup-existing")
     console.go("secrets", secret, "rotation")
-    check(console, "rotation-half-done")
+    check_accessibility(console, "rotation-half-done")
 
 
 @LONG

@@ -7,10 +7,10 @@ import sys
 
 import pytest
 import yaml
-from looks import check
+from looks import check_accessibility
 from playwright.sync_api import expect
 
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import executable, new_value
 from support.operator import conclave
@@ -36,23 +36,23 @@ def test_members_are_revealed_and_copied_one_by_one(console, sm, reader, name):
     console.load("secrets", name).sign_in(reader(name.removesuffix("db"))).press("Copy value")
     assert console.clipboard() == text
     console.press("Retrieve value")
-    expect(console.front.locator("td:first-child")).to_have_text(["password", "token", "id", "2"])
+    expect(console.active_area.locator("td:first-child")).to_have_text(["password", "token", "id", "2"])
     for key, value in (("token", token), ("id", "12345678901234567890"), ("2", "1.0")):
         console.press(f"Copy {key}")
         assert console.clipboard() == value
     console.press("Reveal password")
-    console.sees(password)
+    console.assert_text(password)
     assert token not in console.page.content()
     console.page.clock.fast_forward("00:31")
-    console.misses(password)
+    console.assert_no_text(password)
     console.press("Reveal all as JSON")
-    console.sees(text)
+    console.assert_text(text)
     console.press("Hide all as JSON")
-    check(console, "secret-reader")
+    check_accessibility(console, "secret-reader")
 
     sm.put_secret_value(SecretId=name, SecretString='{"password": "newer"}')
     console.press("Copy password")
-    console.sees("The value has changed since you retrieved it")
+    console.assert_text("The value has changed since you retrieved it")
 
 
 @LONG
@@ -68,12 +68,12 @@ def test_read_only_user_sees_the_permission_that_each_change_needs(window, sm, r
     }.items():
         console.go("secrets", f"{name}/db", tab)
         for button, action in buttons.items():
-            console.lacks(button, f"secretsmanager:{action}")
+            console.assert_disabled(button, f"secretsmanager:{action}")
     sm.delete_secret(SecretId=f"{name}/db")
     console.go("secrets", f"{name}/db")
-    console.lacks("Restore secret", "secretsmanager:RestoreSecret")
+    console.assert_disabled("Restore secret", "secretsmanager:RestoreSecret")
     console.go("new")
-    console.lacks("Store secret", "secretsmanager:CreateSecret")
+    console.assert_disabled("Store secret", "secretsmanager:CreateSecret")
 
 
 @LONG
@@ -124,10 +124,10 @@ def test_value_is_edited_compared_and_rolled_back(console, node, sm, user, name)
     token = new_value()
     creator = user(document("secretsmanager:*", Resource="*"))
     text = json.dumps({"password": old, "token": token})
-    first = as_somebody(node, creator).create_secret(Name=name, SecretString=text)["VersionId"]
+    first = client_with_credentials(node, creator).create_secret(Name=name, SecretString=text)["VersionId"]
     console.load("secrets", name).sign_in().press("Edit value")
-    expect(console.front.get_by_label("Value of row 2", exact=True)).to_have_css("-webkit-text-security", "disc")
-    console.unfold("Generator settings")
+    expect(console.active_area.get_by_label("Value of row 2", exact=True)).to_have_css("-webkit-text-security", "disc")
+    console.expand("Generator settings")
     console.choose("Characters", "Letters, digits and symbols")
     console.press("Generate a value for row 1", "Save")
     expect(console.control("Edit value")).to_be_focused()
@@ -135,12 +135,12 @@ def test_value_is_edited_compared_and_rolled_back(console, node, sm, user, name)
     assert len(new) == 32 and not new.isalnum() and value_of(sm, name) == text.replace(old, new)
 
     console.follow("Versions")
-    expect(console.front.locator(".maker")).to_have_text(["root", creator["UserName"]])
+    expect(console.active_area.locator(".maker")).to_have_text(["root", creator["UserName"]])
     console.press(f"Compare {first}")
-    expect(console.front.locator("td:nth-child(-n + 2)")).to_have_text(["password", "Changed", "token", "Same"])
+    expect(console.active_area.locator("td:nth-child(-n + 2)")).to_have_text(["password", "Changed", "token", "Same"])
     console.press("Reveal password")
-    console.sees(old, new)
-    console.misses(token)
+    console.assert_text(old, new)
+    console.assert_no_text(token)
     console.press("Close", f"Make current {first}")
     expect(console.row(first)).to_contain_text("AWSCURRENT")
     assert value_of(sm, name) == text
@@ -152,7 +152,7 @@ def test_a_binary_value_differs_from_its_base64(window, sm, name):
     sm.put_secret_value(SecretId=name, SecretBinary=b"\xff")
     console = window().load("secrets", name, "versions").sign_in()
     console.press(f"Compare {first}", "Reveal The whole value")
-    console.sees("Changed", "Binary, as Base64")
+    console.assert_text("Changed", "Binary, as Base64")
 
 
 @LONG
@@ -160,7 +160,7 @@ def test_editing_preserves_the_untouched_parts_of_a_value(window, sm, name):
     sm.create_secret(Name=name)
     console = window().load("secrets", name).sign_in()
     console.press("Set a value", "Generate a value for row 1", "Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     odd = ' {\n  "9": "%s",\n  "1" : 1.50e3 ,\n  "\\u00fc": "\\/\\ud800",\n  "o": { "a,": [ 1, {"}": ":"} ] }\n}\n'
     for member, before, label, typed, after in (
         ("SecretString", "a\r\nb", "Value", "a\nc\n", "a\r\nc\r\n"),
@@ -189,7 +189,7 @@ def test_editing_preserves_the_untouched_parts_of_a_value(window, sm, name):
         console.press("Edit value")
         console.enter(label, typed)
         console.press("Save")
-        console.sees("The new value is current")
+        console.assert_text("The new value is current")
         assert sm.get_secret_value(SecretId=name)[member] == after
 
 
@@ -201,7 +201,7 @@ def test_adding_and_removing_rows_keeps_the_json_formatting(window, sm, name):
     console.enter("Key of row 2", "c")
     console.enter("Value of row 2", "3")
     console.press("Plain text", ".env file", "Key/value", "Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert value_of(sm, name) == json.dumps({"b": 2.0, "c": "3"}, indent=2)
 
 
@@ -212,11 +212,11 @@ def test_typo_in_a_row_keeps_its_type_and_enter_saves(window, sm, name):
     console.press("Edit value")
     console.enter("Value of row 1", '["a",]')
     console.press("Save")
-    console.sees("“hosts” is no longer a number or other JSON")
+    console.assert_text("“hosts” is no longer a number or other JSON")
     console.enter("Value of row 1", "[]")
     console.enter("Value of row 2", "new")
     console.page.keyboard.press("Enter")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert value_of(sm, name) == '{"hosts": [], "password": "new"}'
 
 
@@ -228,9 +228,9 @@ def test_edit_that_breaks_json_is_saved_only_after_a_warning(window, sm, name):
     console.press("Edit value", "Plain text")
     console.enter("Value", '{"a": 2,}')
     console.press("Save")
-    console.sees("The old value is JSON, and this one is not")
+    console.assert_text("The old value is JSON, and this one is not")
     console.press("Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert value_of(sm, name) == '{"a": 2,}'
 
 
@@ -249,11 +249,11 @@ def test_different_value_can_be_saved_after_a_lost_response(window, sm, name):
     console.enter("Value", "second")
     console.page.route(f"{console.node.endpoint}/", lose_answer)
     console.press("Save")
-    console.sees("The node cannot tell whether this was done.")
+    console.assert_text("The node cannot tell whether this was done.")
     console.page.unroute_all(behavior="wait")
     console.enter("Value", "third")
     console.press("Save")
-    console.sees("The new value is current")
+    console.assert_text("The new value is current")
     assert value_of(sm, name) == "third"
 
 
@@ -262,7 +262,7 @@ def test_unedited_description_is_preserved(window, sm, name):
     sm.create_secret(Name=name, Description="two\r\nlines")
     console = window().load("secrets", name).sign_in()
     console.press("Edit details", "Save")
-    console.sees("The details are saved")
+    console.assert_text("The details are saved")
     assert sm.describe_secret(SecretId=name)["Description"] == "two\r\nlines"
 
 
@@ -272,10 +272,10 @@ def test_edit_does_not_overwrite_a_newer_value(window, sm, user, name, rights):
     sm.create_secret(Name=name, SecretString="first")
     console = window().load("secrets", name).sign_in(user(document(rights, Resource="*")))
     console.press("Edit value")
-    console.sees("Edit the value")
+    console.assert_text("Edit the value")
     sm.put_secret_value(SecretId=name, SecretString="of somebody else")
     console.press("Save")
-    console.sees("has changed since you began")
+    console.assert_text("has changed since you began")
 
 
 @LONG
@@ -289,13 +289,13 @@ def test_details_and_tags_are_edited_and_deletion_is_undone(console, sm, name):
     console.enter("Key of tag 1", "new")
     console.enter("Key of tag 2", "<b>")
     console.press("Save", "Remove <b>", "Remove")
-    console.sees("The tag is removed")
+    console.assert_text("The tag is removed")
     console.go("secrets", name)
     console.press("Delete secret", "Schedule deletion")
-    console.sees("This secret is scheduled for deletion")
+    console.assert_text("This secret is scheduled for deletion")
     assert "DeletedDate" in sm.describe_secret(SecretId=name)
     console.press("Restore secret")
-    console.sees("The secret is restored")
+    console.assert_text("The secret is restored")
     found = sm.describe_secret(SecretId=name)
     assert (found["Description"], found["Tags"], found.get("DeletedDate")) == (
         "Für später",
@@ -313,32 +313,32 @@ def test_a_replica_fails_is_retried_and_promoted(window, by_keyboard, regions, n
     home.press("Plain text")
     home.enter("Value", value)
     home.enter("Name", name)
-    home.unfold("Replicas in other regions")
+    home.expand("Replicas in other regions")
     home.press("Add replica")
     home.enter("Region", AWAY)
     home.press("Store secret")
-    home.sees("The secret is stored.")
+    home.assert_text("The secret is stored.")
     home.follow("Replication")
-    home.sees("already exists")
+    home.assert_text("already exists")
     home.press(f"Retry {AWAY}")
     home.tick("Overwrite a secret of the same name there")
     home.press("Replicate")
-    home.sees("In sync")
+    home.assert_text("In sync")
     home.follow("Activity")
-    home.sees("keeps no audit trail")
+    home.assert_text("keeps no audit trail")
 
     away = window(regions.away, by_keyboard).load("secrets", name).sign_in()
-    away.sees(f"Replica of {HOME}")
-    away.misses("Delete secret")
+    away.assert_text(f"Replica of {HOME}")
+    away.assert_no_text("Delete secret")
     away.follow("Replication")
     away.press("Promote to standalone", "Promote")
-    away.sees("No replicas")
+    away.assert_text("No replicas")
     assert value_of(there, name) == value and there.describe_secret(SecretId=name).get("PrimaryRegion") != HOME
 
-    regions.replicated(f"{name}.other", value)
+    regions.create_replicated(f"{name}.other", value)
     home.go("secrets", f"{name}.other", "replication")
     home.press(f"Remove {AWAY}", "Remove")
-    home.sees("No replicas")
+    home.assert_text("No replicas")
 
 
 @LONG
@@ -346,7 +346,7 @@ def test_a_replica_in_another_account_is_shown(window, node):
     made = json.loads(conclave("account", "create", OTHER, "--data-dir", node.data, "--format", "json").stdout)
     root = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}
     pair = Pair(node, root)
-    window().load("secrets", pair.replica, "replication").sign_in(root).sees(
+    window().load("secrets", pair.replica, "replication").sign_in(root).assert_text(
         "Primary in another account", pair.primary, "Pending"
     )
 
@@ -362,17 +362,17 @@ def test_accessibility_and_layout(window, sm, regions):
     console = window().load("secrets", name).sign_in()
     console.press("Retrieve value", "Reveal password", "Keep showing password")
     console.choose("Take", "The key password")
-    check(console, "secret")
+    check_accessibility(console, "secret")
     console.press("Edit value")
-    check(console, "secret-edit")
+    check_accessibility(console, "secret-edit")
     console.press("Cancel", "Delete secret")
-    check(console, "secret-delete")
+    check_accessibility(console, "secret-delete")
     console.press("Cancel")
     for tab in ("tags", "versions"):
         console.go("secrets", name, tab)
-        check(console, f"secret-{tab}")
+        check_accessibility(console, f"secret-{tab}")
     console.press(f"Compare {first}", "Reveal password", "Keep showing password")
-    check(console, "secret-compare")
+    check_accessibility(console, "secret-compare")
     console.press("Close")
     wide = sm.create_secret(
         Name="billing" * 30 + "/" + "wide" * 50,
@@ -381,6 +381,6 @@ def test_accessibility_and_layout(window, sm, regions):
     )
     sm.delete_secret(SecretId=wide["ARN"])
     console.go("secrets", wide["Name"])
-    check(console, "secret-deleted")
-    regions.replicated(name, "x")
-    check(window(regions.home).load("secrets", name, "replication").sign_in(), "secret-replication")
+    check_accessibility(console, "secret-deleted")
+    regions.create_replicated(name, "x")
+    check_accessibility(window(regions.home).load("secrets", name, "replication").sign_in(), "secret-replication")

@@ -7,9 +7,9 @@ from datetime import datetime
 import pytest
 from botocore.exceptions import ClientError
 
-from support.audit import awaited
+from support.audit import wait_for_records
 from support.functions import call
-from support.identities import as_somebody, document
+from support.identities import client_with_credentials, document
 from support.node import REPOSITORY, with_options
 
 PAGES = REPOSITORY / "Sources/Capabilities/ConsoleFiles/pages"
@@ -61,11 +61,11 @@ def test_session_lasts_an_hour_has_its_keys_permissions_and_ends_with_the_key(no
     assert datetime.strptime(session["Expiration"], "%Y-%m-%dT%H:%M:%S%z").timestamp() == pytest.approx(
         time.time() + 3600, abs=60
     )
-    client = as_somebody(node, session, "iam")
+    client = client_with_credentials(node, session, "iam")
     assert client.get_user()["User"]["Arn"] == session["Arn"]
     with pytest.raises(ClientError, match="AccessDenied"):
         client.list_users()
-    [record] = awaited(node, "GetConsoleSession", "--principal", key["UserName"])
+    [record] = wait_for_records(node, "GetConsoleSession", "--principal", key["UserName"])
     assert record["responseElements"]["credentials"] == {"accessKeyId": session["AccessKeyId"]}
     assert console_session(node, session)["Code"] == "AccessDenied"
     iam.update_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"], Status="Inactive")
@@ -92,7 +92,7 @@ def test_signing_out_revokes_all_credentials_of_one_session_on_every_node(cluste
     assert (renewed["AccessKeyId"], renewed["ExpiresIn"]) == (first["AccessKeyId"], 3600) and renewed[
         "SessionToken"
     ] != first["SessionToken"]
-    clients = [as_somebody(each, session, "iam") for each in cluster.nodes for session in (first, renewed)]
+    clients = [client_with_credentials(each, session, "iam") for each in cluster.nodes for session in (first, renewed)]
     assert {client.get_user()["User"]["Arn"] for client in clients} == {first["Arn"]}
 
     assert session_call(node, renewed, "EndConsoleSession") == {}
@@ -100,11 +100,11 @@ def test_signing_out_revokes_all_credentials_of_one_session_on_every_node(cluste
         with pytest.raises(ClientError, match="InvalidClientTokenId"):
             client.get_user()
     with pytest.raises(ClientError, match="InvalidClientTokenId"):
-        as_somebody(node, first, "sts").get_caller_identity()
+        client_with_credentials(node, first, "sts").get_caller_identity()
     assert session_call(node, first, "RenewConsoleSession")["__type"] == "UnrecognizedClientException"
-    assert as_somebody(node, other, "iam").get_user()["User"]["Arn"] == first["Arn"]
+    assert client_with_credentials(node, other, "iam").get_user()["User"]["Arn"] == first["Arn"]
     for operation in ("RenewConsoleSession", "EndConsoleSession"):
-        for caller in (key, as_somebody(node, key, "sts").get_session_token()["Credentials"]):
+        for caller in (key, client_with_credentials(node, key, "sts").get_session_token()["Credentials"]):
             assert session_call(node, caller, operation)["__type"] == "AccessDeniedException"
 
 
@@ -119,7 +119,7 @@ def test_other_sessions_cannot_call_iam_even_if_named_console(node):
     for made in (sts.get_session_token(), sts.get_federation_token(Name="console", Policy=document("*", Resource="*"))):
         assert console_session(node, made["Credentials"])["Code"] == "AccessDenied"
         with pytest.raises(ClientError, match="InvalidClientTokenId"):
-            as_somebody(node, made["Credentials"], "iam").list_users()
+            client_with_credentials(node, made["Credentials"], "iam").list_users()
 
 
 def test_every_node_describes_the_cluster(cluster):

@@ -19,7 +19,7 @@ import test_trust
 from conftest import make_root
 from machine import ENVIRONMENT, Machine, run
 from support.node import REPOSITORY, executable
-from test_package import blocks, wait_until_it_serves
+from test_package import blocks, wait_until_serving
 
 # The first test waits for debootstrap, the packages and the whole build.
 pytestmark = pytest.mark.timeout(1800)
@@ -80,7 +80,7 @@ def test_the_packages_install_and_the_node_serves(
         machine.install(*request.getfixturevalue(made_on).glob(f"{name}_*.deb"))
     machine.boot()
     machine.run("sh", "-ec", blocks("Debian")[0].partition("\n")[2])
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
 
 
 def test_node_image_runs(files_of_13: Path, tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from machine import ENVIRONMENT, Machine, run
 from support import manual
 from support.contents import all_secrets, as_json
 from support.node import ACCESS_KEY_ID, REGION, executable
-from support.release import FIXTURES, previous, unpack
+from support.release import FIXTURES, previous_executable, unpack
 from support.waiting import wait_for
 
 DATA = "/var/lib/conclave"
@@ -40,7 +40,7 @@ def nodes(machine: Machine) -> list[dict]:
     )["nodes"]
 
 
-def wait_until_it_serves(machine: Machine) -> None:
+def wait_until_serving(machine: Machine) -> None:
     try:
         wait_for(lambda: (machine.root / "var/lib/conclave/address").exists(), START_SECONDS, "the node to serve")
     except AssertionError as error:
@@ -59,7 +59,7 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
     install, *others = commands.splitlines()
     assert install == "sudo apt install ./conclave_*.deb"
     output = machine.run("sh", "-c", "\n".join(["set -e", *others])).stdout
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
 
     def run_client(script: str) -> str:
         # The keys that replace the manual's "..." come from the environment, so that a failure never prints them.
@@ -88,7 +88,7 @@ def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(
     assert "The data stays" in machine.run("apt-get", "purge", "--yes", "conclave").stdout
     machine.install(package)
     machine.run("systemctl", "enable", "--now", "conclave")
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
     assert "something to hide" in run_client(reading)
 
     machine.run("sh", "-c", "echo conclave conclave/delete-data boolean true | debconf-set-selections")
@@ -116,13 +116,13 @@ def test_another_machine_joins_as_the_manual_says(make_machine: Callable[[], Mac
     prepare(first, 1, settings)
     first.boot()
     first.run("sh", "-ec", make_cluster)
-    wait_until_it_serves(first)
+    wait_until_serving(first)
 
     prepare(second, 2, settings.replace("node-1", "node-2") + settings_to_join)
     second.boot(beside=first)
     second.run("sh", "-ec", take_token, typed=first.run("sh", "-ec", make_token).stdout)
     second.run("sh", "-ec", start)
-    wait_until_it_serves(second)
+    wait_until_serving(second)
     wait_for(
         lambda: [node["voter"] for node in nodes(first)] == [True, True],
         START_SECONDS,
@@ -134,7 +134,7 @@ def previous_release_package(package: Path, folder: Path) -> Path:
     """Rebuilds the package with the previous release's executable, which needs Swift's libraries and has no `check`
     command.
     """
-    old = previous()
+    old = previous_executable()
     tree = folder / "old"
     run("dpkg-deb", "--raw-extract", package, tree)
     shutil.copy(old, tree / "usr/bin/conclave")
@@ -163,7 +163,7 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
     machine.run("chown", "--recursive", "conclave:", DATA, "/etc/conclave/seal.key")
     machine.boot()
     machine.run("systemctl", "enable", "--now", "conclave")
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
 
     def contents() -> dict:
         client = boto3.client(
@@ -185,7 +185,7 @@ def test_an_upgrade_restarts_the_node_once_and_keeps_everything(
     before = contents()
     assert before and before.items() <= recorded["contents"].items()
     machine.install(package)
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
     assert nodes(machine)[0]["version"] == run(executable(), "--version").stdout.strip()
     assert contents() == before
     log = output_of(machine, "journalctl", "--unit=conclave", "--output=cat", "--no-pager")

@@ -21,7 +21,7 @@ from conftest import BUILD
 from harness.network import free_ports
 from machine import run
 from support.certificates import Authority
-from support.debian import unpacked
+from support.debian import unpack_packages
 from support.kubernetes import HELM
 from support.node import REPOSITORY, executable
 from support.programs import conda
@@ -54,7 +54,7 @@ def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict]:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
-    command = [unpacked("docker-registry") / "usr/bin/docker-registry", "serve", folder / "config.yaml"]
+    command = [unpack_packages("docker-registry") / "usr/bin/docker-registry", "serve", folder / "config.yaml"]
     with (folder / "log").open("wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as registry:
         try:
             wait_for(listens, 30, "the registry")

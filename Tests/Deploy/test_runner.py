@@ -16,12 +16,12 @@ from typing import Callable
 import pytest
 
 from machine import ENVIRONMENT, Machine, run
-from support.databases import Database, MariaDB, PostgreSQL, serving
-from support.functions import zipped
+from support.databases import Database, MariaDB, PostgreSQL, running_database
+from support.functions import zip_archive
 from support.node import REGION, Node, executable
 from support.waiting import wait_for
 from test_build import unpack_image
-from test_package import PRODUCTION, blocks, output_of, wait_until_it_serves
+from test_package import PRODUCTION, blocks, output_of, wait_until_serving
 
 pytestmark = pytest.mark.about("runner")
 
@@ -50,7 +50,7 @@ def assert_runner_works(database: Database, environment: dict, folder: Path) -> 
     wait_for(lambda: "LastRotatedDate" in aws("describe-secret", "--secret-id=app"), 60, "the rotation")
     assert not database.accepts(login)
 
-    (folder / "program.zip").write_bytes(zipped({"bootstrap": "#!/bin/sh\nexit 42\n"}))
+    (folder / "program.zip").write_bytes(zip_archive({"bootstrap": "#!/bin/sh\nexit 42\n"}))
     conclave("function", "create", "program", "--zip-file", folder / "program.zip", "--secret=app")
     assert "status 42" in conclave("rotation", "check", "app", "--function=program", check=False)
 
@@ -75,7 +75,7 @@ def test_the_manual_leads_to_a_service_that_rotates(
     _, init, start_node = blocks("Debian")[0].splitlines()
     output = machine.run("sh", "-ec", f"{init} --format json 2>/dev/null").stdout
     machine.run("sh", "-ec", start_node)
-    wait_until_it_serves(machine)
+    wait_until_serving(machine)
 
     home = machine.root / "root"
     (home / "conclave-ca.pem").write_bytes((machine.root / "var/lib/conclave/tls/ca.pem").read_bytes())
@@ -87,7 +87,7 @@ def test_the_manual_leads_to_a_service_that_rotates(
         **{f"AWS_{name.upper()}": json.loads(output)[name] for name in ("access_key_id", "secret_access_key")},
     }
     make_key, _, start = blocks("4. Start a runner", PRODUCTION)
-    with machine.network(), serving(PostgreSQL) as database:
+    with machine.network(), running_database(PostgreSQL) as database:
         (machine.root / "etc/databases.pem").write_bytes(database.authority.file.read_bytes())
         machine.run("sed", "-i", "s,^OPTIONS=,&--trust-file /etc/databases.pem,", "/etc/conclave-runner/runner.env")
         run("sh", "-ec", make_key, cwd=home, env=environment)
@@ -114,7 +114,7 @@ def test_runner_image_rotates_a_password(files: Path, tmp_path: Path, request: p
     node.init()
     environment = node.start().client_environment()
     # The image's user cannot enter pytest's folders.
-    with tempfile.TemporaryDirectory(dir="/tmp") as folder, serving(MariaDB) as database:
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder, running_database(MariaDB) as database:
         root = Path(folder)
         config = unpack_image(files, "conclave-runner", tmp_path, root)
         for name in ("proc", "dev"):

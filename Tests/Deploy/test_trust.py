@@ -22,7 +22,7 @@ BUNDLE = "etc/ssl/certs/ca-certificates.crt"
 
 
 @contextmanager
-def serving(authority: Authority, answer: Callable[[], tuple[int, bytes]]) -> Iterator[str]:
+def https_server(authority: Authority, answer: Callable[[], tuple[int, bytes]]) -> Iterator[str]:
     """Runs an HTTPS server on loopback that responds to every request with the status and body from `answer`. Yields
     its URL.
     """
@@ -61,7 +61,7 @@ def test_image_trusts_the_cas_in_its_bundle(files: Path, image: str, tmp_path: P
     assert (root / "var/lib/dpkg/status.d/ca-certificates").exists()
 
     company = Authority(tmp_path)
-    with serving(
+    with https_server(
         company, lambda: (400, b'{"__type": "AccessDeniedException", "Message": "the server was reached"}')
     ) as url:
         variables = {

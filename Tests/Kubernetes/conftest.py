@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from release import Release
-from support.kubernetes import Kubernetes, run, running
+from support.kubernetes import Kubernetes, run, running_cluster
 from support.node import REPOSITORY, executable
 
 
 @pytest.fixture(scope="session")
 def cluster() -> Iterator[Kubernetes]:
-    with running() as kubernetes:
+    with running_cluster() as kubernetes:
         # Each volume can be bound by only one claim and is never reused.
         kubernetes.add_volumes(40)
         yield kubernetes

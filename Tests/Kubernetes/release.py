@@ -19,7 +19,7 @@ SECONDS = 300
 NODES = "--selector=app.kubernetes.io/name=conclave"
 
 
-def say(text: str) -> None:
+def log_progress(text: str) -> None:
     """Prints a timestamped progress line to the test output."""
     print(f"\n    {time.strftime('%T')}  {text}", end=" ", flush=True)
 
@@ -111,7 +111,7 @@ class Release:
         }
         self.client_settings = {**place, "AWS_CA_BUNDLE": str(self.folder / "authority.pem"), **key}
 
-    def ask(self, command: str, pod: str = "conclave-0") -> dict:
+    def run_json(self, command: str, pod: str = "conclave-0") -> dict:
         """Runs a `conclave` command in a pod and returns its JSON output, or an empty dict while the node does not
         respond.
         """
@@ -128,7 +128,7 @@ class Release:
         def voters() -> set[int]:
             if len(self.pods()) != count or self.find("statefulset conclave")["status"].get("readyReplicas") != count:
                 return set()
-            members = self.ask("cluster status").get("nodes", [])
+            members = self.run_json("cluster status").get("nodes", [])
             serving = {node["id"] for node in members if node["voter"] and node["role"] != "unreachable"}
             return serving if len(serving) == len(members) == count else set()
 
@@ -165,7 +165,7 @@ class Release:
             assert process.wait(90) == 0, (self.kubernetes.folder / "load.log").read_text()
         seen = json.loads(result.read_text())
         retries = "with" if attempts > 1 else "without"
-        say(
+        log_progress(
             f"{seen['requests']} requests {retries} retries, {len(seen['failures'])} failed; "
             f"slowest write and read: {seen['slowest']:.1f} s"
         )

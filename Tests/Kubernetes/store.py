@@ -29,7 +29,7 @@ class Store:
         self.credentials.touch(0o600)
         self.credentials.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {self.secret}\n")
 
-    def offer(self, release: Release) -> str:
+    def install_credentials(self, release: Release) -> str:
         """Adds the store's credentials and CA to the namespace, and returns the Helm `--set` options for using the
         store.
         """
@@ -47,7 +47,7 @@ class Store:
 
 
 @contextmanager
-def serving(kubernetes: Kubernetes, folder: Path) -> Iterator[Store]:
+def running_store(kubernetes: Kubernetes, folder: Path) -> Iterator[Store]:
     store = Store(folder)
     command = seaweedfs_command(folder, ADDRESS, *store.authority.issue(hosts=f"IP:{ADDRESS}"), store.secret, PORTS)
     with kubernetes.background("weed", f"exec {shlex.join(command)}", folder) as process:

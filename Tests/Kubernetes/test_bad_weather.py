@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from images import node_image
-from release import NODES, SECONDS, Release, say
+from release import NODES, SECONDS, Release, log_progress
 from support.kubernetes import run
 from support.manual import blocks
 from support.node import REPOSITORY, executable
@@ -24,7 +24,7 @@ def progress(release: Release) -> str:
 
 
 def has_second_node(release: Release) -> bool:
-    return len(release.ask("cluster members").get("nodes", [])) > 1
+    return len(release.run_json("cluster members").get("nodes", [])) > 1
 
 
 # Install steps with their conditions. Each condition stays true once its step is reached.
@@ -79,7 +79,7 @@ class TestInterruptedInstall:
             seen.append(identity(release))
             release.helm("uninstall conclave")
             kill_all_pods(release)
-            say(f"interrupted when {step}")
+            log_progress(f"interrupted when {step}")
         release.install()
         check_one_cluster(release, seen)
 
@@ -97,7 +97,7 @@ class TestLosses:
             wait_for(lambda is_reached=is_reached: is_reached(release), SECONDS, step, every=0.2)
             kill_all_pods(release)
             seen.append(identity(release))
-            say(f"killed when {step}")
+            log_progress(f"killed when {step}")
         release.upgrade("--install")
         check_one_cluster(release, seen)
         release.check_secrets()
@@ -194,4 +194,4 @@ class TestAdoption:
         # Check that a pod with a new volume can still join.
         release.lose_volume("conclave-2")
         wait_for(lambda: release.wait_for_nodes(3) != nodes, SECONDS, "a new node")
-        say(f"from release {versions[0]} to {versions[1]}, with the same nodes, seal key and CA")
+        log_progress(f"from release {versions[0]} to {versions[1]}, with the same nodes, seal key and CA")

@@ -14,8 +14,8 @@ import pytest
 import yaml
 
 from images import application_image, node_image
-from release import SECONDS, Release, say
-from store import URL, Store, serving
+from release import SECONDS, Release, log_progress
+from store import URL, Store, running_store
 from support.kubernetes import Kubernetes, run
 from support.manual import blocks
 from support.node import executable, new_value
@@ -42,7 +42,7 @@ while True:
 
 @pytest.fixture(scope="module")
 def store(cluster: Kubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
-    with serving(cluster, tmp_path_factory.mktemp("store")) as made:
+    with running_store(cluster, tmp_path_factory.mktemp("store")) as made:
         yield made
 
 
@@ -103,7 +103,7 @@ class TestLife:
         release.check_secrets()
         assert "CreateSecret" in release.kubectl("exec conclave-1 -- conclave audit search --secret my/first")
         assert json.loads(release.shell("aws iam list-roles"))["Roles"] == []
-        say(
+        log_progress(
             f"nodes {sorted(nodes)} serve under the level `restricted`, with TLS and "
             "the audit trail; `helm test` has passed"
         )
@@ -134,7 +134,7 @@ class TestLife:
         start_applications(release)
         wait_for_password(release, password)
         wait_for_password(release, set_password(release))
-        say("by boto3, by `conclave run` and by the agent; each has followed a change")
+        log_progress("by boto3, by `conclave run` and by the agent; each has followed a change")
 
         other_token = "kubectl --namespace=shop create token default --audience=sts.amazonaws.com >token"
         assume = (
@@ -152,7 +152,7 @@ class TestLife:
             five = release.wait_for_nodes(5)
             release.upgrade("--set replicas=3")
             assert release.wait_for_nodes(3) == three < five
-            say(f"nodes {sorted(three)}, then {sorted(five)}, then {sorted(three)}")
+            log_progress(f"nodes {sorted(three)}, then {sorted(five)}, then {sorted(three)}")
         release.check_secrets()
 
     def test_node_with_a_lost_volume_is_replaced(self, release: Release) -> None:
@@ -162,7 +162,7 @@ class TestLife:
         after = release.wait_for_nodes(3)
         assert len(after & before) == 2
         release.check_secrets()
-        say(f"node {min(after - before)} has replaced node {min(before - after)}")
+        log_progress(f"node {min(after - before)} has replaced node {min(before - after)}")
 
     def test_upgrade_under_load_fails_no_request(self, release: Release, store: Store, tmp_path: Path) -> None:
         """Upgrades to another image of the same release, and enables backups. test_bad_weather.py upgrades from the
@@ -173,7 +173,7 @@ class TestLife:
         pods = release.pods()
         key = release.secret("conclave-seal")
         with release.load():
-            release.upgrade(f"--set image.tag=next --set backups.every=1m {store.offer(release)}")
+            release.upgrade(f"--set image.tag=next --set backups.every=1m {store.install_credentials(release)}")
             assert release.wait_for_nodes(3) == nodes
         assert set(release.pods().values()).isdisjoint(pods.values())
         is_same_key = release.secret("conclave-seal") == key
@@ -187,11 +187,11 @@ class TestLife:
         wait_for(lambda: len(store.snapshots(release)) >= earlier + 2, SECONDS, "two scheduled snapshots", every=3)
         volumes = {claim["spec"]["volumeName"] for claim in release.find("pvc")["items"]}
         release.delete_namespace()
-        say(f"the namespace is gone; {URL} has {len(store.snapshots(release))} snapshots")
+        log_progress(f"the namespace is gone; {URL} has {len(store.snapshots(release))} snapshots")
 
         release.make_namespace()
         release.kubectl("create secret generic conclave-seal --from-file=seal.key")
-        release.install(f"--set restore.from={URL}/ {store.offer(release)}")
+        release.install(f"--set restore.from={URL}/ {store.install_credentials(release)}")
         nodes = release.wait_for_nodes(3)
         assert volumes.isdisjoint(claim["spec"]["volumeName"] for claim in release.find("pvc")["items"])
         # Clients still use their old CA and access key, and pods their old role.
@@ -199,4 +199,4 @@ class TestLife:
         start_applications(release)
         wait_for_password(release, password)
         release.shell("kubectl delete namespace shop --wait=false")
-        say(f"nodes {sorted(nodes)} on new volumes serve all secrets, to the old access key and to the pods")
+        log_progress(f"nodes {sorted(nodes)} on new volumes serve all secrets, to the old access key and to the pods")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from release import SECONDS, Release, say
+from release import SECONDS, Release, log_progress
 from support.certificates import Authority
 from support.kubernetes import ADDRESS
 from support.manual import blocks
@@ -71,7 +71,7 @@ def values(release: Release) -> Iterator[dict]:
 
 
 @pytest.fixture(scope="class")
-def company(tmp_path_factory: pytest.TempPathFactory) -> Authority:
+def corporate_ca(tmp_path_factory: pytest.TempPathFactory) -> Authority:
     return Authority(tmp_path_factory.mktemp("company"))
 
 
@@ -97,7 +97,7 @@ def wait_for_kms_only_seal(release: Release) -> None:
     for pod in release.pods():
 
         def kinds(pod: str = pod) -> list[str]:
-            return [seal["kind"] for seal in release.ask("operator seal list", pod)]
+            return [seal["kind"] for seal in release.run_json("operator seal list", pod)]
 
         wait_for(lambda: kinds() == ["kms"], 60, f"the seals of {pod}", every=1)
 
@@ -107,19 +107,19 @@ def has_step(release: Release, name: str) -> bool:
 
 
 def is_sign_in_enabled(release: Release) -> bool:
-    return SIGN_IN["issuer"] in json.dumps(release.ask("provider list"))
+    return SIGN_IN["issuer"] in json.dumps(release.run_json("provider list"))
 
 
 class TestValues:
     def test_install_with_a_kms_a_certificate_and_sign_in(
-        self, release: Release, values: dict, company: Authority
+        self, release: Release, values: dict, corporate_ca: Authority
     ) -> None:
-        issue(release, company)
+        issue(release, corporate_ca)
         sync(release, values)
         release.wait_for_nodes(3)
         wait_for_kms_only_seal(release)
         release.sign_in()
-        release.client_settings["AWS_CA_BUNDLE"] = str(company.file)
+        release.client_settings["AWS_CA_BUNDLE"] = str(corporate_ca.file)
         release.check_secrets()
         assert "oidc-provider/kubernetes" in release.shell("aws iam list-open-id-connect-providers")
         assert is_sign_in_enabled(release)
@@ -135,10 +135,10 @@ class TestValues:
         assert versions() == before
 
     def test_a_renewed_certificate_is_served_and_a_new_ca_is_published(
-        self, release: Release, company: Authority
+        self, release: Release, corporate_ca: Authority
     ) -> None:
         pods = release.pods()
-        certificate = issue(release, company).read_text()
+        certificate = issue(release, corporate_ca).read_text()
         # Annotating a pod makes the kubelet refresh its mounts immediately.
         release.kubectl("annotate pods --all renewed=true")
         for pod in pods:
@@ -169,7 +169,7 @@ class TestValues:
         assert again & three == one
         wait_for_kms_only_seal(release)
         release.check_secrets()
-        say(f"nodes {sorted(three)}, then {sorted(one)}, then {sorted(again)}")
+        log_progress(f"nodes {sorted(three)}, then {sorted(one)}, then {sorted(again)}")
 
     def test_kubectl_scale_removes_no_node(self, release: Release) -> None:
         nodes = release.wait_for_nodes(3)
@@ -188,7 +188,7 @@ class TestValues:
         def findings() -> list[dict]:
             return [
                 finding
-                for finding in release.ask("status").get("findings", [])
+                for finding in release.run_json("status").get("findings", [])
                 if finding["code"] == "chart-not-applied"
             ]
 

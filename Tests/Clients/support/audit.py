@@ -25,11 +25,11 @@ def records(node: Node, *options: object) -> list[dict]:
 
 
 # Waits until the trail has records of `action`, and returns them.
-def awaited(node: Node, action: str, *options: object) -> list[dict]:
+def wait_for_records(node: Node, action: str, *options: object) -> list[dict]:
     return wait_for(lambda: records(node, "--action", action, *options), 60, f"a record of {action}", every=0.3)
 
 
-def verdicts(node: Node) -> list[dict]:
+def verification_results(node: Node) -> list[dict]:
     return json.loads(run_admin(node, "audit", "verify").stdout)["nodes"]
 
 
@@ -44,8 +44,8 @@ def wait_until_anchored(node: Node) -> None:
     wait_for(lambda: metrics(node)["conclave_audit_unanchored_records"] == 0, 60, "the anchor", every=0.2)
 
 
-class Receiver(socketserver.ThreadingTCPServer):
-    """An HTTP sink and a syslog server on one port. Connections hang until the event `willing` is set."""
+class AuditSink(socketserver.ThreadingTCPServer):
+    """An HTTP sink and a syslog server on one port. Connections hang until the event `accepting` is set."""
 
     daemon_threads = True
 
@@ -54,13 +54,13 @@ class Receiver(socketserver.ThreadingTCPServer):
         self.address = f"127.0.0.1:{self.server_address[1]}"
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.context.load_cert_chain(*authority.issue())
-        self.willing = threading.Event()
+        self.accepting = threading.Event()
         self.refusals = 0
         self.posted: list[dict] = []
         self.logged: list[dict] = []
 
     def finish_request(self, request: Any, _: Any) -> None:
-        self.willing.wait()
+        self.accepting.wait()
         with self.context.wrap_socket(request, server_side=True) as connection, connection.makefile("rb") as stream:
             if stream.peek(1).startswith(b"P"):
                 line = stream.readline()
@@ -82,11 +82,11 @@ class Receiver(socketserver.ThreadingTCPServer):
 
 
 @contextmanager
-def receiving(authority: Authority) -> Iterator[Receiver]:
-    with Receiver(authority) as receiver:
+def running_sink(authority: Authority) -> Iterator[AuditSink]:
+    with AuditSink(authority) as receiver:
         threading.Thread(target=receiver.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield receiver
         finally:
-            receiver.willing.set()
+            receiver.accepting.set()
             receiver.shutdown()

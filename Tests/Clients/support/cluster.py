@@ -65,7 +65,7 @@ class Cluster(NodeGroup[Node]):
         """A new node, which serves when this returns and soon votes. `members`: whom it asks, all if nobody is named; `through`: see `Node.start`."""
         node = self._place()
         node.secret_access_key = self.nodes[0].secret_access_key
-        token = self.ask(self.program.token)
+        token = self.run_on_any_node(self.program.token)
         asked = ",".join(members or [member.peer_address for member in self.nodes])
         try:
             node.start(same_port=True, options=["--join", asked], environment={"CONCLAVE_JOIN_TOKEN": token}, through=through)
@@ -85,10 +85,10 @@ class Cluster(NodeGroup[Node]):
 
     def replace(self, dead: Node, new: Node) -> None:
         numbers = self.number(dead), self.number(new)
-        self.ask(lambda data: self.program.replace(data, *numbers))
+        self.run_on_any_node(lambda data: self.program.replace(data, *numbers))
         self.nodes.remove(dead)
 
-    def ask(self, command: Callable[[Path], Any]) -> Any:
+    def run_on_any_node(self, command: Callable[[Path], Any]) -> Any:
         """What a node that runs answers to an operator. No second node is asked: tests must see the refusal."""
         return command(next(node.data for node in self.nodes if node.is_running))
 

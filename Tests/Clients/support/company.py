@@ -20,7 +20,7 @@ ADDRESS = "192.0.2.10"
 CLONE_NEWNET = 0x40000000
 
 
-def certify(
+def create_certificate(
     folder: Path,
     name: str,
     issuer: Path | None = None,
@@ -52,17 +52,17 @@ def certify(
         "-subj",
         f"/CN={name}",
         *(word for extension in extensions for word in ("-addext", extension)),
-        *(("-CA", issuer, "-CAkey", key_of(issuer)) if issuer else ()),
+        *(("-CA", issuer, "-CAkey", key_path(issuer)) if issuer else ()),
         "-keyout",
-        key_of(file),
+        key_path(file),
         "-out",
         file,
     )
-    key_of(file).chmod(0o600)
+    key_path(file).chmod(0o600)
     return file
 
 
-def key_of(certificate: Path) -> Path:
+def key_path(certificate: Path) -> Path:
     return certificate.with_suffix(".key")
 
 
@@ -101,7 +101,7 @@ class Tinyproxy:
         self.url = f"http://127.0.0.1:{self.port}"
 
     @property
-    def asked(self) -> list[str]:
+    def connect_targets(self) -> list[str]:
         """The target of each CONNECT so far."""
         return re.findall(r"Request \(file descriptor \d+\): CONNECT (\S+)", self.log.read_text())
 

@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness.network import free_ports
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.identity_provider import base64url
 from support.keyring import FINGERPRINT, Keys, derive, fields
 from support.node import Node, plain_environment
@@ -24,7 +24,7 @@ from support.seals import stdout_of
 BINARY = 2
 
 
-def operate(node: Node, *arguments: object) -> str:
+def command_output(node: Node, *arguments: object) -> str:
     """Runs a command with the node's own executable. Asserts success and returns the output."""
     return stdout_of(run(node, *arguments))
 
@@ -39,7 +39,7 @@ def run(node: Node, *arguments: object) -> subprocess.CompletedProcess:
 def is_accepted(node: Node, credentials: dict) -> bool:
     """Whether the node accepts the session's credentials."""
     try:
-        as_somebody(node, credentials).list_secrets()
+        client_with_credentials(node, credentials).list_secrets()
         return True
     except ClientError as error:
         assert error.response["Error"]["Code"] == "UnrecognizedClientException"
@@ -47,8 +47,8 @@ def is_accepted(node: Node, credentials: dict) -> bool:
 
 
 def replace_seal(node: Node, file: Path) -> None:
-    operate(node, "operator", "seal", "add", "file", file, "--name", "new")
-    operate(node, "operator", "seal", "remove", "file")
+    command_output(node, "operator", "seal", "add", "file", file, "--name", "new")
+    command_output(node, "operator", "seal", "remove", "file")
 
 
 class OldSnapshot:
@@ -59,7 +59,7 @@ class OldSnapshot:
         self.original = node
         self.directory = directory
         self.file = directory / "snapshot"
-        operate(node, "operator", "snapshot", "save", self.file)
+        command_output(node, "operator", "snapshot", "save", self.file)
         self.seal_key = shutil.copy(node.data / "seal.key", directory)
         self.keys = Keys(node.data)
         self.copies: list[Node] = []
@@ -75,7 +75,7 @@ class OldSnapshot:
         )
         copy.secret_access_key = self.original.secret_access_key
         self.copies.append(copy)
-        self.restore_output = operate(
+        self.restore_output = command_output(
             copy,
             "operator",
             "snapshot",
@@ -108,10 +108,13 @@ class OldSnapshot:
         nonce = os.urandom(12)
         # The claims: the root principal, an empty name, the issue and expiry times, and seven empty fields.
         claims = (
-            prefixed(key_id, node.account) + b"\2\0" + struct.pack(">qq", int(issued_at), int(expires_at)) + bytes(7)
+            length_prefixed(key_id, node.account)
+            + b"\2\0"
+            + struct.pack(">qq", int(issued_at), int(expires_at))
+            + bytes(7)
         )
         sealed = AESGCM(derive(master, "session-token", salt)).encrypt(
-            nonce, claims, prefixed("conclave/v1/session-token", cluster, node.region)
+            nonce, claims, length_prefixed("conclave/v1/session-token", cluster, node.region)
         )
         return {
             "AccessKeyId": key_id,
@@ -121,5 +124,5 @@ class OldSnapshot:
 
 
 # Concatenates the texts, each prefixed with its length as one byte.
-def prefixed(*texts: str) -> bytes:
+def length_prefixed(*texts: str) -> bytes:
     return b"".join(bytes([len(text)]) + text.encode() for text in texts)

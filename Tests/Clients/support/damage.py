@@ -19,7 +19,7 @@ DENIED = ("by-resource", "by-group", "by-managed", "by-boundary")
 
 
 @dataclass
-class Guarded:
+class AccessFixture:
     root: Signer
     # Keyed by user name.
     denied: dict[str, Signer]
@@ -43,7 +43,7 @@ class Guarded:
         assert len(node.client().list_secrets(MaxResults=100)["SecretList"]) >= OTHERS + 1
 
 
-def fill(node: Node) -> Guarded:
+def create_access_fixture(node: Node) -> AccessFixture:
     iam = node.client(service="iam")
     secrets = node.client()
     signers = {}
@@ -81,7 +81,7 @@ def fill(node: Node) -> Guarded:
     for version in ("one", "two", "three"):
         ssm.put_parameter(Name="/app/setting", Type="SecureString", Value=version, Overwrite=True)
     reader = signers.pop("reader")
-    return Guarded(node.signer, signers, reader)
+    return AccessFixture(node.signer, signers, reader)
 
 
 def hide_resource_policy(node: Node) -> None:
@@ -90,12 +90,12 @@ def hide_resource_policy(node: Node) -> None:
     file.flip_key(file.row("policies"), 7)
 
 
-def verdict(node: Node) -> dict:
+def damage_report(node: Node) -> dict:
     path = node.data / "state-damage"
     return json.loads(path.read_text()) if path.exists() else {}
 
 
 def wait_until_repaired(node: Node) -> dict:
-    wait_for(lambda: "repair" in verdict(node), START_SECONDS, "the repair")
+    wait_for(lambda: "repair" in damage_report(node), START_SECONDS, "the repair")
     node.wait_until_serving()
-    return verdict(node)
+    return damage_report(node)

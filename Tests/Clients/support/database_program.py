@@ -26,7 +26,7 @@ def run_program(text: str, **environment: str) -> str:
     return message
 
 
-def ask(
+def invoke_action(
     database: Database,
     action: str,
     users: str,
@@ -55,16 +55,16 @@ def without_notes(message: str) -> str:
 def next_login(login: Login, users: str, ending: str = "") -> Login:
     user = login["username"]
     other = user.removesuffix("_clone") if user.endswith("_clone") else f"{user}_clone"
-    return login.but(username=user if users == "single" else other, password=new_value(ending))
+    return login.with_changes(username=user if users == "single" else other, password=new_value(ending))
 
 
 def rotate(database: Database, users: str, current: Login, note: str = "", **more: Any) -> Login:
     """Runs a check and a rotation, and asserts that both succeed and mention `note`. Returns the new login."""
     pending = next_login(current, users)
     for action, beginning in (("check", CHECKED), ("set", SET)):
-        message = ask(database, action, users, current, pending if action == "set" else None, **more)
+        message = invoke_action(database, action, users, current, pending if action == "set" else None, **more)
         assert message.startswith(beginning) and note in message, message
-    assert ask(database, "test", users, current, pending, **more) == WORKS
+    assert invoke_action(database, "test", users, current, pending, **more) == WORKS
     return pending
 
 
@@ -73,6 +73,8 @@ def assert_fails(database: Database, users: str, current: Login, words: str, **m
     works.
     """
     for action in ("check", "set"):
-        message = ask(database, action, users, current, next_login(current, users) if action == "set" else None, **more)
+        message = invoke_action(
+            database, action, users, current, next_login(current, users) if action == "set" else None, **more
+        )
         assert not message.startswith((CHECKED, SET)) and words in message, message
-    assert ask(database, "test", "single", current) == WORKS
+    assert invoke_action(database, "test", "single", current) == WORKS

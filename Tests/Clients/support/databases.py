@@ -36,7 +36,7 @@ class Login(dict):
     def __repr__(self) -> str:
         return repr({**self, "password": "..."})
 
-    def but(self, **changes: Any) -> Login:
+    def with_changes(self, **changes: Any) -> Login:
         """Returns a copy with these changes. A value of None removes the member."""
         return Login({key: value for key, value in {**self, **changes}.items() if value is not None})
 
@@ -170,7 +170,7 @@ class Database(ABC):
             self.process.wait(START_SECONDS)
 
     @contextmanager
-    def down(self) -> Iterator[None]:
+    def stopped(self) -> Iterator[None]:
         """Stops the server. On exit, restarts it with the usual settings, even if the test started it with others."""
         self.stop()
         try:
@@ -339,7 +339,7 @@ SERVERS = servers(PostgreSQL, MariaDB, PostgreSQL18, MySQL)
 
 
 @contextmanager
-def serving(server: type[Database]) -> Iterator[Database]:
+def running_database(server: type[Database]) -> Iterator[Database]:
     # Avoids pytest's folders: other users cannot enter them, and their paths can be too long for a socket.
     with tempfile.TemporaryDirectory(prefix="conclave-database-", dir="/tmp") as folder:
         database = server(Path(folder))

@@ -15,7 +15,7 @@ import pytest
 from support.programs import programs_folder
 
 
-def unpacked(*packages: str) -> Path:
+def unpack_packages(*packages: str) -> Path:
     """Returns the directory that the packages are unpacked in. The first call downloads them; without apt, the test is
     skipped.
     """
@@ -48,5 +48,5 @@ def find_promtool() -> str:
     return (
         os.environ.get("CONCLAVE_PROMTOOL")
         or shutil.which("promtool")
-        or str(unpacked("prometheus") / "usr/bin/promtool")
+        or str(unpack_packages("prometheus") / "usr/bin/promtool")
     )

@@ -16,9 +16,9 @@ from urllib.parse import urlencode
 
 from botocore.exceptions import ClientError
 
-from support.functions import TRUST, Turn, make_role, policy, register
-from support.identities import as_somebody
-from support.keys import let, neighbour
+from support.functions import TRUST, Invocation, make_role, policy, register
+from support.identities import client_with_credentials
+from support.keys import allow_statement, new_account_root
 from support.node import MARKER, Node, new_name, new_token, new_value
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.signing import Signer
@@ -30,7 +30,9 @@ TARGETS = {"secretsmanager": "secretsmanager", "ssm": "AmazonSSM", "kms": "Trent
 TAGS = [{"Key": "team", "Value": "blue"}, {"Key": "ENV", "Value": "dev"}, {"Key": "env", "Value": "prod"}]
 
 
-def signed(node: Node, credentials: dict, service: str, operation: str | None, members: Any, **options: Any) -> Any:
+def signed_call(
+    node: Node, credentials: dict, service: str, operation: str | None, members: Any, **options: Any
+) -> Any:
     """Signs and sends a call directly, since boto3 lacks the service `conclave` and is slow to create a client per
     session.
     """
@@ -42,7 +44,7 @@ def signed(node: Node, credentials: dict, service: str, operation: str | None, m
 
 def session(node: Node, credentials: dict, form: str) -> dict:
     """Calls STS and returns the session's credentials."""
-    answer = signed(
+    answer = signed_call(
         node,
         credentials,
         "sts",
@@ -62,22 +64,24 @@ class Account:
         self.number = number
         self.credentials = credentials
         services = ("secretsmanager", "kms", "iam", "ssm")
-        self.sm, self.kms, self.iam, self.ssm = (as_somebody(node, credentials, service) for service in services)
+        self.sm, self.kms, self.iam, self.ssm = (
+            client_with_credentials(node, credentials, service) for service in services
+        )
 
 
-class World:
+class SharedRegions:
     """Two regions that share their accounts."""
 
     def __init__(self, regions: Regions) -> None:
         self.regions = regions
-        regions.operate(regions.home, "accounts", "share", AWAY)
-        regions.operate(regions.away, "accounts", "follow", HOME)
+        regions.region_command(regions.home, "accounts", "share", AWAY)
+        regions.region_command(regions.away, "accounts", "follow", HOME)
         root = {"AccessKeyId": regions.home.access_key_id, "SecretAccessKey": regions.home.secret_access_key}
         self.home, self.away = (Account(node, node.account, root) for node in regions.nodes)
-        other = neighbour(regions.home)
+        other = new_account_root(regions.home)
         self.other = Account(regions.home, other.arn.split(":")[4], other.credentials)
         wait_for(
-            lambda: signed(regions.away, other.credentials, "kms", "ListKeys", {}).status == 200,
+            lambda: signed_call(regions.away, other.credentials, "kms", "ListKeys", {}).status == 200,
             ARRIVES_SECONDS,
             "the account to arrive",
         )
@@ -124,7 +128,7 @@ class Row:
 class Scenario:
     """A new secret with its own KMS key, and a new caller with full access to both."""
 
-    world: World
+    world: SharedRegions
     row: Row
     name: str = field(default_factory=new_name)
     previous: str = field(default_factory=new_token)
@@ -156,7 +160,7 @@ class Scenario:
         return owner.kms.create_key(Policy=policy(*self.open_to_both("kms:*")), Tags=tags)["KeyMetadata"]["Arn"]
 
     def open_to_both(self, *actions: str) -> list[dict]:
-        return [let(account, *actions) for account in (self.world.home.number, self.world.other.number)]
+        return [allow_statement(account, *actions) for account in (self.world.home.number, self.world.other.number)]
 
     def set_policy(self, *statements: dict) -> None:
         self.owner.sm.put_resource_policy(
@@ -230,7 +234,7 @@ class Scenario:
             return self._call()
 
     def _call(self) -> str:
-        answer = signed(self.node, self.credentials, *self.row.operation.split(":"), self.row.members(self))
+        answer = signed_call(self.node, self.credentials, *self.row.operation.split(":"), self.row.members(self))
         has_value = MARKER.encode() in answer.body
         # A Deny on a parameter does not fail the listing of its path; it only omits the parameter.
         if self.row.operation == "ssm:GetParametersByPath" and answer.body == b'{"Parameters":[]}':
@@ -278,7 +282,7 @@ def in_rotation_step(scene: Scenario) -> None:
     scene.new_role(TRUST)
     scene.function = register(scene.node, Role=scene.caller_arn, Timeout=900)
     scene.start_rotation()
-    scene.credentials = Turn(scene.node, scene.function).invocation["Credentials"]
+    scene.credentials = Invocation(scene.node, scene.function).invocation["Credentials"]
 
 
 def at_region_replica(scene: Scenario) -> None:

@@ -34,7 +34,7 @@ def warnings(node: Node) -> list[dict]:
 
 
 # Returns the matching findings in `conclave status`.
-def shown(node: Node, code: str, subject: str | None = None) -> list[dict]:
+def findings_with_code(node: Node, code: str, subject: str | None = None) -> list[dict]:
     return [
         finding
         for finding in status(node)["findings"]
@@ -43,11 +43,11 @@ def shown(node: Node, code: str, subject: str | None = None) -> list[dict]:
 
 
 # Returns the number of findings with this code, according to the metric.
-def counted(node: Node, code: str) -> float:
+def finding_metric(node: Node, code: str) -> float:
     return sum(value for name, value in metrics(node).items() if name.startswith(f'conclave_findings{{code="{code}",'))
 
 
-def logged(node: Node, code: str | None = None, subject: str | None = None) -> list[dict]:
+def finding_log_lines(node: Node, code: str | None = None, subject: str | None = None) -> list[dict]:
     """Returns the log lines about findings, across all restarts."""
     lines = [
         json.loads(line)
@@ -58,7 +58,7 @@ def logged(node: Node, code: str | None = None, subject: str | None = None) -> l
 
 
 def _is_open_in_log(node: Node, code: str, subject: str | None) -> bool:
-    last = {(line.get("subject"), line["severity"]): line["message"] for line in logged(node, code, subject)}
+    last = {(line.get("subject"), line["severity"]): line["message"] for line in finding_log_lines(node, code, subject)}
     return any(message != ENDS for message in last.values())
 
 
@@ -75,20 +75,23 @@ def wait_for_finding(
 
     def is_reported() -> bool:
         return any(
-            _is_open_in_log(witness, code, None if confidential else subject) and counted(witness, code)
+            _is_open_in_log(witness, code, None if confidential else subject) and finding_metric(witness, code)
             for witness in seen_by or [node]
         )
 
     wait_for(is_reported, SECONDS, f"{name} in the log and the metric", every=0.25)
     finding = wait_for(
-        lambda: shown(node, code, subject), deadline - time.monotonic(), f"{name} in conclave status", every=0.5
+        lambda: findings_with_code(node, code, subject),
+        deadline - time.monotonic(),
+        f"{name} in conclave status",
+        every=0.5,
     )[0]
     assert all(finding[member] for member in ("severity", "subject", "since", "text", "advice")), finding
     if confidential:
         assert all(
             "count" in line and not {"subject", "text"} & set(line)
             for witness in seen_by or [node]
-            for line in logged(witness, code)
+            for line in finding_log_lines(witness, code)
         )
     return finding
 
@@ -105,14 +108,16 @@ def wait_for_no_finding(
     witnesses = seen_by or [node]
 
     def has_ended(witness: Node) -> bool:
-        return [line["message"] for line in logged(witness, code, None if confidential else subject)[-1:]] == [ENDS]
+        return [
+            line["message"] for line in finding_log_lines(witness, code, None if confidential else subject)[-1:]
+        ] == [ENDS]
 
     def is_gone() -> bool:
-        others = shown(node, code)
+        others = findings_with_code(node, code)
         if any(subject in (None, finding["subject"]) for finding in others):
             return False
         return all(
-            counted(witness, code) <= sum(finding.get("count", 1) for finding in others) for witness in witnesses
+            finding_metric(witness, code) <= sum(finding.get("count", 1) for finding in others) for witness in witnesses
         )
 
     if not confidential or subject is None:
@@ -120,7 +125,7 @@ def wait_for_no_finding(
     wait_for(is_gone, deadline - time.monotonic(), f"{name} to leave conclave status and the metric", every=0.5)
 
 
-def follow(finding: dict, its_node: Node | None = None) -> str:
+def run_advice(finding: dict, its_node: Node | None = None) -> str:
     """Runs the command at the end of the finding's advice."""
     command = shlex.split(finding["advice"][finding["advice"].rindex("conclave ") :])[1:]
     done = conclave(*(its_node.data if its_node and word == "ITS_DIRECTORY" else word for word in command))

@@ -19,7 +19,7 @@ def policy(*statements: dict) -> str:
     return json.dumps({"Version": "2012-10-17", "Statement": statements})
 
 
-def zipped(files: dict[str, str | bytes]) -> bytes:
+def zip_archive(files: dict[str, str | bytes]) -> bytes:
     """Returns a ZIP archive in which every file is executable."""
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as archive:
@@ -81,14 +81,14 @@ def user_clients(node: Any, *actions: str) -> Any:
     return lambda service="secretsmanager": node.client(service=service, **keys)
 
 
-def ask(node: Any, operation: str, **members: Any) -> Any:
+def raw_call(node: Any, operation: str, **members: Any) -> Any:
     """Calls an operation of the service `conclave` and returns the raw answer, even if it is an error."""
     signer = with_options(getattr(node, "nodes", [node])[0].signer, service="conclave")
     return node.call(None, members, by=signer, signed=[("X-Amz-Target", f"Conclave.{operation}")])
 
 
 def call(node: Any, operation: str, **members: Any) -> dict:
-    answer = ask(node, operation, **members)
+    answer = raw_call(node, operation, **members)
     assert answer.status == 200, answer.body
     return answer.json
 
@@ -119,7 +119,7 @@ def command(node: Any, *arguments: object) -> subprocess.CompletedProcess:
     )
 
 
-class Turn:
+class Invocation:
     """Claims one invocation of a function, so that a test can act as the runner."""
 
     def __init__(self, node: Any, function: str) -> None:
@@ -137,7 +137,7 @@ class Turn:
             **options,
         )
 
-    def work(self, value: str) -> Turn:
+    def perform_step(self, value: str) -> Invocation:
         """Makes the change to the secret that a rotation function makes in this step."""
         secret = self.event["SecretId"]
         token = self.event["ClientRequestToken"]

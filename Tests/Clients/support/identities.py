@@ -14,7 +14,7 @@ from support.node import Node
 from support.waiting import wait_for
 
 
-def is_known(node: Node) -> bool:
+def supports_iam(node: Node) -> bool:
     """Whether the node's release supports IAM."""
     try:
         node.client(service="iam").list_users()
@@ -27,7 +27,7 @@ def document(action: str, **more: Any) -> str:
     return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": action, **more}]})
 
 
-def as_somebody(node: Node, credentials: dict, service: str = "secretsmanager") -> Any:
+def client_with_credentials(node: Node, credentials: dict, service: str = "secretsmanager") -> Any:
     """Returns a client for credentials in the format that IAM and STS return."""
     return node.client(
         service=service,
@@ -37,7 +37,7 @@ def as_somebody(node: Node, credentials: dict, service: str = "secretsmanager") 
     )
 
 
-def fill(node: Node, folder: Path) -> dict:
+def create_identities(node: Node, folder: Path) -> dict:
     """Creates, changes and deletes rows of every kind, and makes writes as users and roles.
 
     Returns the access key of a user with full access to secrets.
@@ -117,9 +117,15 @@ def fill(node: Node, folder: Path) -> dict:
         SecretId="shared",
         ResourcePolicy=document("secretsmanager:*", Resource="*", Principal={"AWS": ["000000000042", role]}),
     )
-    session = as_somebody(node, key, "sts").assume_role(RoleArn=role, RoleSessionName="session")["Credentials"]
+    session = client_with_credentials(node, key, "sts").assume_role(RoleArn=role, RoleSessionName="session")[
+        "Credentials"
+    ]
     other_root = {"AccessKeyId": neighbour["access_key_id"], "SecretAccessKey": neighbour["secret_access_key"]}
-    for client in (as_somebody(node, key), as_somebody(node, session), as_somebody(node, other_root)):
+    for client in (
+        client_with_credentials(node, key),
+        client_with_credentials(node, session),
+        client_with_credentials(node, other_root),
+    ):
         client.tag_resource(SecretId=secret, Tags=[{"Key": "k", "Value": "v"}])
         client.update_secret(SecretId=secret, Description="other")
     command("account", "disable", "000000000042")
@@ -131,7 +137,7 @@ def fill(node: Node, folder: Path) -> dict:
     return {member: key[member] for member in ("AccessKeyId", "SecretAccessKey")}
 
 
-def everybody(node: Node) -> dict:
+def dump_identities(node: Node) -> dict:
     """Returns everything that clients can see of an account, except when keys and roles were last used."""
     iam = node.client(service="iam")
 

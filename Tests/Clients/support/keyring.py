@@ -53,7 +53,7 @@ def unwrap(content: bytes, reference: str, key: bytes, cluster: str, purpose: st
     return None
 
 
-def peek(body: bytes, key: bytes, purpose: str) -> bytes:
+def decrypt_prefix(body: bytes, key: bytes, purpose: str) -> bytes:
     """Decrypts a message that starts with salt and nonce, without knowing its length.
 
     GCM without its tag is counter mode, starting at 2.
@@ -118,7 +118,7 @@ class Keys:
                 for found in re.finditer(pattern, content, re.S):
                     for key in self.held.values():
                         if self._take(
-                            reference, peek(content[found.end() : found.end() + 8192].ljust(28), key, purpose)
+                            reference, decrypt_prefix(content[found.end() : found.end() + 8192].ljust(28), key, purpose)
                         ):
                             return True
         return False
@@ -154,7 +154,7 @@ def inner_state(key: bytes) -> bytes:
     return state.raw[:32]
 
 
-def trimmed(content: bytes) -> bytes:
+def without_zero_pages(content: bytes) -> bytes:
     """Drops all-zero pages, which make up most of log segments and stacks."""
     return b"".join(
         page for start in range(0, len(content), 4096) if (page := content[start : start + 4096]) != bytes(4096)
@@ -165,7 +165,7 @@ def contents(directory: Path) -> Iterator[bytes]:
     for path in directory.rglob("*"):
         try:
             if path.is_file():
-                yield trimmed(path.read_bytes())
+                yield without_zero_pages(path.read_bytes())
         except FileNotFoundError:
             continue
 
@@ -180,7 +180,7 @@ def memory(pid: int, *, as_core_dump: bool = False) -> Iterator[bytes]:
             if not (as_core_dump and "dd" in flags.split()):
                 file.seek(int(start, 16))
                 try:
-                    yield trimmed(file.read(int(end, 16) - int(start, 16)))
+                    yield without_zero_pages(file.read(int(end, 16) - int(start, 16)))
                 except OSError:
                     # The region was unmapped in the meantime.
                     continue

@@ -9,7 +9,7 @@ from botocore.exceptions import ClientError
 
 from support.cluster import Cluster
 from support.functions import policy
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.waiting import wait_for
@@ -18,14 +18,14 @@ SHORT = ("--short-schedules", "true")
 NOT_ALLOWED = ("AccessDeniedException", "Access to KMS is not allowed")
 
 
-def let(who: str, *actions: str, **more: Any) -> dict:
+def allow_statement(who: str, *actions: str, **more: Any) -> dict:
     """Returns an Allow statement for a key policy or a secret's resource policy."""
     return {"Effect": "Allow", "Principal": {"AWS": who}, "Action": actions, "Resource": "*", **more}
 
 
 def key_policy(*statements: dict) -> str:
     """Returns a key policy with `statements`, plus the statement that gives the key's account full access."""
-    return policy(let(ACCOUNT, "kms:*"), *statements)
+    return policy(allow_statement(ACCOUNT, "kms:*"), *statements)
 
 
 def make_key(node: Node | Cluster, *statements: dict) -> str:
@@ -58,15 +58,15 @@ class Identity:
     def __init__(self, node: Node, arn: str, credentials: dict) -> None:
         self.arn = arn
         self.credentials = credentials
-        self.kms = as_somebody(node, credentials, "kms")
-        self.sm = as_somebody(node, credentials)
+        self.kms = client_with_credentials(node, credentials, "kms")
+        self.sm = client_with_credentials(node, credentials)
 
 
 def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
     """Creates a user whose inline policy allows `actions`. `of` is the root of another account to create the
     user in.
     """
-    iam = as_somebody(node, of.credentials, "iam") if of else node.client(service="iam")
+    iam = client_with_credentials(node, of.credentials, "iam") if of else node.client(service="iam")
     name = new_name("user")
     arn = iam.create_user(UserName=name)["User"]["Arn"]
     if actions:
@@ -78,7 +78,7 @@ def user(node: Node, *actions: str, of: Identity | None = None) -> Identity:
     return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
 
 
-def neighbour(node: Node) -> Identity:
+def new_account_root(node: Node) -> Identity:
     """Creates an account and returns its root."""
     made = json.loads(conclave("account", "create", "--data-dir", node.data, "--format", "json").stdout)
     credentials = {"AccessKeyId": made["access_key_id"], "SecretAccessKey": made["secret_access_key"]}

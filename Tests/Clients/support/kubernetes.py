@@ -398,7 +398,7 @@ class Kubernetes:
 
 
 @contextmanager
-def running() -> Iterator[Kubernetes]:
+def running_cluster() -> Iterator[Kubernetes]:
     """Starts a cluster, or skips the test if this machine cannot run one."""
     if os.geteuid() != 0:
         pytest.skip("only root can give Kubernetes its range of users")

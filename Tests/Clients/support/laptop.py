@@ -71,7 +71,7 @@ class Laptop:
     ) -> str:
         """Runs `login` and approves it in the browser. Returns what the command prints after the sign-in URL."""
         with self.start("login", *options, program=program, **variables) as process:
-            status, output = finish(process, self.browser.approve(address(process), person, role))
+            status, output = finish(process, self.browser.approve(sign_in_url(process), person, role))
         assert status == 0, output
         return output
 
@@ -90,7 +90,7 @@ class Laptop:
     def token(self) -> dict:
         return json.loads(self.cache.read_text())
 
-    def age(self, seconds_left: int = -1, **more: Any) -> str:
+    def expire_in(self, seconds_left: int = -1, **more: Any) -> str:
         """Makes the cached credentials expire in `seconds_left`. Returns their access key ID."""
         token = {**self.token, **more}
         token["accessToken"]["expiresAt"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds_left))
@@ -143,7 +143,7 @@ class CurveKey:
         return b"".join(number.to_bytes(pad_to, "big") for number in utils.decode_dss_signature(signature))
 
 
-def address(process: Any) -> str:
+def sign_in_url(process: Any) -> str:
     """Returns the sign-in URL that the command asks the user to open."""
     seen = ""
     for line in process.stdout:

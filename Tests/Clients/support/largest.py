@@ -16,9 +16,9 @@ from typing import Any
 from botocore import xform_name
 
 from support.costs import MIB, model
-from support.functions import TRUST, make_role, policy, register, zipped
+from support.functions import TRUST, make_role, policy, register, zip_archive
 from support.identity_provider import IdentityProvider
-from support.keys import let, make_key
+from support.keys import allow_statement, make_key
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 
@@ -115,7 +115,7 @@ def text(length: int, pattern: str | None = None) -> str:
     return (start + "a" * length)[:length]
 
 
-def padded(document: str, length: int) -> str:
+def pad_document(document: str, length: int) -> str:
     return document[:-1] + " " * (length - len(document)) + "}"
 
 
@@ -130,10 +130,10 @@ def parameter_tags() -> list[dict]:
 
 
 def largest_zip() -> bytes:
-    return zipped({"bootstrap": random.Random(1).randbytes(ZIP_BYTES - len(zipped({"bootstrap": b""})))})
+    return zip_archive({"bootstrap": random.Random(1).randbytes(ZIP_BYTES - len(zip_archive({"bootstrap": b""})))})
 
 
-class Largest:
+class LargestInput:
     """Builds the input of one call. The resources that it refers to are created on first use."""
 
     def __init__(self, node: Node, service: str, operation: str) -> None:
@@ -215,8 +215,8 @@ class Largest:
                 SecretId=self.secret
             )["VersionId"],
             "CreateOpenIDConnectProvider.Url": lambda: f"https://{new_name('')}.invalid/".ljust(255, "a"),
-            "CreatePolicy.PolicyDocument": lambda: padded(wildcards(6_144), 131_072),
-            "UpdateAssumeRolePolicy.PolicyDocument": lambda: padded(policy(TRUST), 131_072),
+            "CreatePolicy.PolicyDocument": lambda: pad_document(wildcards(6_144), 131_072),
+            "UpdateAssumeRolePolicy.PolicyDocument": lambda: pad_document(policy(TRUST), 131_072),
             "GetPolicyVersion.VersionId": lambda: "v1",
             "SetDefaultPolicyVersion.VersionId": lambda: "v1",
             "DeletePolicyVersion.VersionId": lambda: self.iam.create_policy_version(
@@ -265,7 +265,9 @@ class Largest:
         by_service = {
             "secretsmanager.SecretString": lambda: "\x01" * 65_536,
             "secretsmanager.PolicyName": lambda: None,
-            "secretsmanager.ResourcePolicy": lambda: padded(policy(*[let(ACCOUNT, "secretsmanager:*")] * 100), 20_480),
+            "secretsmanager.ResourcePolicy": lambda: pad_document(
+                policy(*[allow_statement(ACCOUNT, "secretsmanager:*")] * 100), 20_480
+            ),
             "secretsmanager.Filters": lambda: [{"Key": "all", "Values": [" ".join(["a" * 50] * 10)] * 10}] * 10,
             "secretsmanager.CrossAccountReplicaARN": lambda: (
                 f"arn:aws:secretsmanager:{self.node.region}:{'9' * 12}:secret:{'a' * 512}-AbCdEf"
@@ -279,13 +281,13 @@ class Largest:
             "ssm.Labels": lambda: [text(100, "[a-z0-9]+") for _ in range(10)],
             "ssm.AllowedPattern": lambda: "(?:." + "|a" * 509 + ")*",
             "ssm.Policies": lambda: json.dumps([REMINDER] * 10).ljust(4_096),
-            "kms.Policy": lambda: padded(policy(*[let(ACCOUNT, "kms:*")] * 100), 32_768),
+            "kms.Policy": lambda: pad_document(policy(*[allow_statement(ACCOUNT, "kms:*")] * 100), 32_768),
             "kms.PolicyName": lambda: "default",
-            "sts.Policy": lambda: padded(policy(ALLOW), 2_048),
+            "sts.Policy": lambda: pad_document(policy(ALLOW), 2_048),
             "sts.PolicyArns": lambda: [{"arn": self.managed_policy}],
             "sts.DurationSeconds": lambda: 3_600,
             "sts.Tags": lambda: [{"Key": f"k{number}", "Value": "v"} for number in range(50)],
-            "iam.ResourcePolicy": lambda: padded(wildcards(2_000, Principal="*"), 20_480),
+            "iam.ResourcePolicy": lambda: pad_document(wildcards(2_000, Principal="*"), 20_480),
             "iam.PolicyName": lambda: new_name("").ljust(128, "a") if is_new else "p" * 128,
             "iam.Description": lambda: "\xe9" * 1_000,
             "lambda.FunctionName": lambda: new_name("").ljust(64, "a") if is_new else self.function,
@@ -309,8 +311,8 @@ class Largest:
             )["OpenIDConnectProviderArn"],
             "ClientID": lambda: "client",
             "ThumbprintList": lambda: [f"{number:040}" for number in range(5)],
-            "AssumeRolePolicyDocument": lambda: padded(policy(TRUST), 131_072),
-            "PolicyDocument": lambda: padded(wildcards(2_048), 131_072),
+            "AssumeRolePolicyDocument": lambda: pad_document(policy(TRUST), 131_072),
+            "PolicyDocument": lambda: pad_document(wildcards(2_048), 131_072),
             "PolicySourceArn": lambda: f"arn:aws:iam::{ACCOUNT}:user/{self.user}",
             "PolicyInputList": lambda: [wildcards(6_144)] * 10,
             "PermissionsBoundaryPolicyInputList": lambda: [wildcards(6_144)],
@@ -363,7 +365,11 @@ class Largest:
             ]
             for pattern, opposite in opposites:
                 if match := re.fullmatch(pattern, self.operation):
-                    more = {"PolicyDocument": padded(wildcards(2_048), 131_072)} if opposite.startswith("Put") else {}
+                    more = (
+                        {"PolicyDocument": pad_document(wildcards(2_048), 131_072)}
+                        if opposite.startswith("Put")
+                        else {}
+                    )
                     if opposite != "CreateAccountAlias" or not self.iam.list_account_aliases()["AccountAliases"]:
                         getattr(self.iam, xform_name(match.expand(opposite)))(**members, **more)
             if match := re.fullmatch("Delete(.*PermissionsBoundary)", self.operation):

@@ -35,7 +35,7 @@ def children(pid: int) -> list[int]:
 
 
 @dataclass
-class Launched:
+class LaunchedScript:
     process: subprocess.Popen
     directory: Path
 
@@ -65,9 +65,9 @@ class Launched:
 
 
 @contextmanager
-def launched(
+def run_script(
     node: Any, directory: Path, *options: object, script: str, through: Sequence[str] = ()
-) -> Iterator[Launched]:
+) -> Iterator[LaunchedScript]:
     """Runs a shell script under `conclave run`, in its own process group, which is killed on exit.
 
     `through` is a wrapper command that starts `conclave`.
@@ -82,7 +82,7 @@ def launched(
             stderr=log,
             preexec_fn=os.setpgrp,
         )
-    started = Launched(process, directory)
+    started = LaunchedScript(process, directory)
     try:
         yield started
     finally:

@@ -145,7 +145,7 @@ class Machine:
         """Runs a command that prompts only on a terminal, and types `answer`."""
         return self.run(f"script --quiet --return --command {shlex.quote(command)} /dev/null", typed=answer + "\n")
 
-    def ask(self, command: str) -> dict:
+    def run_json(self, command: str) -> dict:
         """Runs a `conclave` command and returns its JSON output regardless of exit status, or {} if there is none."""
         return json.loads(self.attempt(f"conclave {command} --data-dir /var/lib/conclave --format json").stdout or "{}")
 

@@ -7,7 +7,7 @@ import uuid
 from dataclasses import dataclass
 from typing import Any
 
-from support.identities import as_somebody
+from support.identities import client_with_credentials
 from support.node import Node, new_name, new_value, with_options
 from support.signing import SignedRequest
 from support.wire import Connection
@@ -38,22 +38,22 @@ def get(ssm: Any, name: str) -> dict:
     return ssm.get_parameter(Name=name, WithDecryption=True)["Parameter"]
 
 
-def every(ssm: Any, operation: str, **members: Any) -> list[dict]:
+def all_pages(ssm: Any, operation: str, **members: Any) -> list[dict]:
     """Returns the `Parameters` of all pages."""
     return [one for page in ssm.get_paginator(operation).paginate(**members) for one in page["Parameters"]]
 
 
 def history(ssm: Any, name: str) -> list[dict]:
-    return every(ssm, "get_parameter_history", Name=name, WithDecryption=True)
+    return all_pages(ssm, "get_parameter_history", Name=name, WithDecryption=True)
 
 
-def where(key: str, *values: str, option: str | None = None) -> dict:
+def parameter_filter(key: str, *values: str, option: str | None = None) -> dict:
     """Returns one entry for `ParameterFilters`."""
     return {"Key": key, **({"Values": list(values)} if values else {}), **({"Option": option} if option else {})}
 
 
-def described(ssm: Any, name: str) -> dict:
-    [found] = every(ssm, "describe_parameters", ParameterFilters=[where("Name", name, option="Equals")])
+def describe_parameter(ssm: Any, name: str) -> dict:
+    [found] = all_pages(ssm, "describe_parameters", ParameterFilters=[parameter_filter("Name", name, option="Equals")])
     return found
 
 
@@ -91,7 +91,7 @@ class User:
             PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}),
         )
         key = iam.create_access_key(UserName=name)["AccessKey"]
-        self.ssm = as_somebody(node, key, "ssm")
+        self.ssm = client_with_credentials(node, key, "ssm")
         self.variables = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
 
 

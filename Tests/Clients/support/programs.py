@@ -46,14 +46,14 @@ def conda(*packages: str) -> Path:
     """
     names = ", ".join(packages)
     try:
-        return installed(*packages) or skip(
+        return install_packages(*packages) or skip(
             f"{names} is missing: put micromamba on the PATH, and the test fetches it from conda-forge"
         )
     except subprocess.CalledProcessError:
         skip(f"{names} is missing: micromamba could not fetch it; check that this machine reaches conda-forge")
 
 
-def installed(*packages: str) -> Path | None:
+def install_packages(*packages: str) -> Path | None:
     """Installs the packages once and returns their prefix, or None if that needs micromamba and it is missing."""
     prefix = programs_folder() / "+".join(packages).replace("=", "-")
     # Lock, since tests run in several processes.

@@ -66,19 +66,19 @@ class Regions:
 
     def pair(self, one: Node, other: Node) -> None:
         token = self.directory / "token"
-        made = self.operate(other, "token", "create")
+        made = self.region_command(other, "token", "create")
         token.touch(0o600)
         token.write_text(made)
-        self.operate(one, "add", other.region, "--endpoint", other.options[-1], "--token-file", token)
+        self.region_command(one, "add", other.region, "--endpoint", other.options[-1], "--token-file", token)
 
-    def operate(self, node: Node, *arguments: object) -> str:
+    def region_command(self, node: Node, *arguments: object) -> str:
         """Runs `conclave region ...` and returns its output."""
         done = conclave("region", *arguments, "--data-dir", node.data)
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    def ask(self, node: Node, *arguments: object) -> Any:
-        return json.loads(self.operate(node, *arguments, "--format", "json"))
+    def region_json(self, node: Node, *arguments: object) -> Any:
+        return json.loads(self.region_command(node, *arguments, "--format", "json"))
 
     def restore(self, node: Node, snapshot: Path) -> None:
         """Replaces the node with one restored from the snapshot, at the same addresses."""
@@ -119,13 +119,13 @@ class Regions:
 
     def wait_until_delivered(self, node: Node) -> None:
         wait_for(
-            lambda: not any(row["pending_changes"] for row in self.ask(node, "list")["regions"]),
+            lambda: not any(row["pending_changes"] for row in self.region_json(node, "list")["regions"]),
             ARRIVES_SECONDS,
             "all to be sent",
             every=0.2,
         )
 
-    def replicated(self, name: str, value: str, **members: Any) -> dict:
+    def create_replicated(self, name: str, value: str, **members: Any) -> dict:
         """Creates a replicated secret and waits until its replica is in sync."""
         made: dict = self.home.client().create_secret(
             Name=name, SecretString=value, AddReplicaRegions=[{"Region": AWAY}], **members

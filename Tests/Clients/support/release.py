@@ -36,7 +36,7 @@ DENIAL = {"Effect": "Deny", "Principal": "*", "Action": "secretsmanager:DeleteSe
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [DENIAL]})
 
 
-def previous(*options: str) -> str:
+def previous_executable(*options: str) -> str:
     """The executable of the first release, or of the one that an option of ./Cluster/previous names. Skips the test if
     it is missing.
     """
@@ -67,7 +67,7 @@ def status(executable: str, node: Node) -> dict:
     return answer
 
 
-def has_one_state(seen: dict) -> bool:
+def state_hashes_match(seen: dict) -> bool:
     """Whether every node in a status report has hashed its state, and all hashes match."""
     hashes = {row.get("state_hash") for row in seen["nodes"]}
     return len(hashes) == 1 and None not in hashes
@@ -141,7 +141,7 @@ def rotate(node: Node) -> dict:
     client.create_secret(Name="rotated", SecretString="before")
     client.rotate_secret(SecretId="rotated", RotationLambdaARN=function, RotationRules={"AutomaticallyAfterDays": 30})
     for _ in functions.STEPS:
-        functions.Turn(node, function).work("after").end()
+        functions.Invocation(node, function).perform_step("after").end()
     # Cancel the schedule, or it would eventually rotate the fixture's secret and tests would find another version.
     client.cancel_rotate_secret(SecretId="rotated")
     return {"function": function}
@@ -180,8 +180,8 @@ def make_fixture(executable: str, file: Path) -> None:
         try:
             client = node.client()
             report = {}
-            if identities.is_known(node):
-                report["user"] = identities.fill(node, node.directory)
+            if identities.supports_iam(node):
+                report["user"] = identities.create_identities(node, node.directory)
                 report |= rotate(node)
             # Releases before 0.6.0 have no KMS keys, and accept any key ID.
             with suppress(ClientError):
@@ -194,7 +194,7 @@ def make_fixture(executable: str, file: Path) -> None:
                 "state_hash": status(executable, node)["nodes"][0]["state_hash"],
             }
             if "user" in report:
-                report["identities"] = as_json(identities.everybody(node))
+                report["identities"] = as_json(identities.dump_identities(node))
             subprocess.run(
                 [executable, "operator", "snapshot", "save", node.directory / "snapshot", "--data-dir", node.data],
                 check=True,

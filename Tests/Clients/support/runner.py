@@ -60,7 +60,7 @@ def write_credentials(node: Any, file: Path) -> None:
 
 
 @contextmanager
-def running(
+def running_runner(
     node_or_nodes: Any, directory: Path, *options: object, user: int | None = None, **environment: str
 ) -> Iterator[Runner]:
     """Starts a runner for a node, a list of nodes or a cluster. `options` override the defaults.
@@ -180,7 +180,7 @@ def node_with_runner(directory: Path, *options: object) -> Iterator[Account]:
     node = Node(directory)
     try:
         node.init()
-        with running(node.start(), directory, *options, OF_THE_RUNNER="alone"):
+        with running_runner(node.start(), directory, *options, OF_THE_RUNNER="alone"):
             yield Account(node)
     finally:
         node.end()

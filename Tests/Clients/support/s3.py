@@ -296,7 +296,7 @@ Responder = Callable[[Request], Optional[Reply]]
 class S3Proxy(ThreadingHTTPServer):
     """A TLS proxy for the store, at `url`.
 
-    The responder in `weather` answers each request, and can inject faults. `seen` records the requests without their
+    The responder in `responder` answers each request, and can inject faults. `seen` records the requests without their
     bodies.
     """
 
@@ -304,20 +304,20 @@ class S3Proxy(ThreadingHTTPServer):
         super().__init__((store.host, 0), _ProxyHandler)
         self.store = store
         self.url = f"https://{store.host}:{self.server_address[1]}"
-        self.weather: Responder = Request.forward
+        self.responder: Responder = Request.forward
         self.seen: list[Request] = []
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._context.load_cert_chain(*store.certificate)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     @property
-    def place(self) -> list[str]:
+    def endpoint_flags(self) -> list[str]:
         """The flags that point a node at this proxy."""
         return ["--s3-endpoint-url", self.url, "--s3-ca-file", str(self.store.authority.file)]
 
     @property
     def flags(self) -> list[str]:
-        return [*self.place, "--s3-credentials-file", str(self.store.credentials)]
+        return [*self.endpoint_flags, "--s3-credentials-file", str(self.store.credentials)]
 
     def finish_request(self, request: Any, address: Any) -> None:
         try:
@@ -338,11 +338,11 @@ class _ProxyHandler(BaseHTTPRequestHandler):
     server: S3Proxy
 
     # Handles every HTTP method: records the request, and sends the reply from the responder.
-    def _pass(self) -> None:
+    def _respond(self) -> None:
         headers = {name.lower(): value for name, value in self.headers.items()}
         body = self.rfile.read(int(headers.get("content-length", 0)))
         self.server.seen.append(Request(self.command, self.path, headers, b"", self.server.store))
-        reply = self.server.weather(Request(self.command, self.path, headers, body, self.server.store))
+        reply = self.server.responder(Request(self.command, self.path, headers, body, self.server.store))
         if reply is None:
             self.close_connection = True
             return
@@ -353,4 +353,4 @@ class _ProxyHandler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(reply.body)
 
-    do_GET = do_PUT = do_POST = do_DELETE = _pass
+    do_GET = do_PUT = do_POST = do_DELETE = _respond

@@ -36,7 +36,7 @@ def grant(node: Node, group: str, role: str) -> None:
 
 
 @pytest.fixture(scope="module")
-def scripted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
+def shared_provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvider]:
     with ScriptedProvider(tmp_path_factory.mktemp("provider")) as made:
         made.add_person("alice", **ALICE)
         yield made
@@ -44,13 +44,13 @@ def scripted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ScriptedProvi
 
 @pytest.fixture(scope="module")
 def cluster(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, scripted: ScriptedProvider
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, shared_provider: ScriptedProvider
 ) -> Iterator[Cluster]:
     """A cluster with sign-in enabled. The test module's NODE_COUNT sets its size."""
     made = Cluster(tmp_path_factory.mktemp("flow"), options=audit.AUDITED)
     try:
         first = made.start(request.module.NODE_COUNT).nodes[0]
-        enable(first, scripted)
+        enable(first, shared_provider)
         for group, role in [("payments", "payments"), ("payments", "reports"), ("admins", "admin")]:
             grant(first, group, role)
         yield made
@@ -59,24 +59,24 @@ def cluster(
 
 
 @pytest.fixture
-def first(cluster: Cluster) -> Node:
+def first_node(cluster: Cluster) -> Node:
     return cluster.nodes[0]
 
 
 @pytest.fixture
-def provider(scripted: ScriptedProvider) -> Iterator[ScriptedProvider]:
-    yield scripted
-    scripted.behave()
+def provider(shared_provider: ScriptedProvider) -> Iterator[ScriptedProvider]:
+    yield shared_provider
+    shared_provider.reset()
 
 
 @pytest.fixture
-def browser(first: Node, provider: ScriptedProvider) -> Browser:
-    return Browser(first, provider, source=next(ADDRESSES))
+def browser(first_node: Node, provider: ScriptedProvider) -> Browser:
+    return Browser(first_node, provider, source=next(ADDRESSES))
 
 
 @pytest.fixture
-def login(first: Node) -> Login:
-    return Login(first)
+def login(first_node: Node) -> Login:
+    return Login(first_node)
 
 
 @pytest.fixture
@@ -85,12 +85,12 @@ def code(browser: Browser, login: Login) -> str:
 
 
 @pytest.fixture
-def reconfigured(first: Node, provider: ScriptedProvider) -> Iterator[None]:
+def restore_settings(first_node: Node, provider: ScriptedProvider) -> Iterator[None]:
     """Restores the sign-in settings and the discovery document after a test that changes them."""
     yield
-    provider.behave()
-    enable(first, provider)
-    assert check(first)[0] == 0
+    provider.reset()
+    enable(first_node, provider)
+    assert check(first_node)[0] == 0
 
 
 def check(node: Node) -> tuple[int, dict]:

@@ -155,7 +155,7 @@ class MockProvider(Provider):
 class ScriptedProvider(Provider):
     """Strictly checks the client secret, redirect URI, PKCE verifier and code reuse.
 
-    A test injects faults through the attributes that `behave` resets.
+    A test injects faults through the attributes that `reset` restores.
     """
 
     PAGE = (
@@ -171,9 +171,9 @@ class ScriptedProvider(Provider):
         self.issued: list[str] = []
         self._codes: dict[str, dict] = {}
         self._access: dict[str, str] = {}
-        self.behave()
+        self.reset()
 
-    def behave(self) -> None:
+    def reset(self) -> None:
         # Overrides for members of the ID token, the discovery document and userinfo. None removes a member.
         self.claims: dict = {}
         self.discovery: dict = {}
@@ -207,7 +207,7 @@ class ScriptedProvider(Provider):
             **self.people.get(sub, {}),
             **more,
         }
-        return key.sign({"kid": key.id}, _overridden(claims, self.claims))
+        return key.sign({"kid": key.id}, _with_overrides(claims, self.claims))
 
     def answer(self, method: str, target: str, headers: Any, body: bytes) -> Reply:
         url = urlsplit(target)
@@ -226,7 +226,7 @@ class ScriptedProvider(Provider):
                 "code_challenge_methods_supported": ["S256"],
                 "id_token_signing_alg_values_supported": ["ES256"],
             }
-            return json_reply(_overridden(document, self.discovery))
+            return json_reply(_with_overrides(document, self.discovery))
         if url.path == "/keys":
             return json_reply({"keys": [{**self.key.jwk, "kid": self.key.id, "use": "sig"}]})
         if url.path == "/authorize":
@@ -239,7 +239,7 @@ class ScriptedProvider(Provider):
             return self._redeem(form, headers.get("Authorization"))
         sub = self._access.get(headers.get("Authorization", ""))
         if url.path == "/userinfo" and sub:
-            return json_reply(_overridden({"sub": sub, **self.people.get(sub, {})}, self.userinfo))
+            return json_reply(_with_overrides({"sub": sub, **self.people.get(sub, {})}, self.userinfo))
         return 404, {}, b""
 
     def _new_token(self) -> str:
@@ -278,5 +278,5 @@ class ScriptedProvider(Provider):
         return json_reply({"access_token": access, "token_type": "Bearer", "id_token": token})
 
 
-def _overridden(members: dict, changes: dict) -> dict:
+def _with_overrides(members: dict, changes: dict) -> dict:
     return {name: value for name, value in {**members, **changes}.items() if value is not None}

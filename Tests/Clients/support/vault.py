@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
 
-from support.company import key_of
+from support.company import key_path
 from support.node import MARKER, Node
 from support.operator import conclave
 
@@ -34,11 +34,11 @@ class Vault(ThreadingHTTPServer):
         super().__init__((host, 0), Handler)
         self.url = f"https://{host}:{self.server_port}"
         self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.context.load_cert_chain(certificate, key_of(certificate))
+        self.context.load_cert_chain(certificate, key_path(certificate))
         self.secrets: dict[str, list] = {}
         self.tags = {"owner": "ops"}
         self.base = ""
-        self.asked: list[str] = []
+        self.requests: list[str] = []
         self.intercept: Callable[[str], tuple | None] = lambda _: None
 
     def finish_request(self, request: Any, address: Any) -> None:
@@ -81,7 +81,7 @@ class Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
-        self.server.asked.append(self.path)
+        self.server.requests.append(self.path)
         status, members, *headers = self.server.intercept(self.path) or self.server.answer(
             self.path, self.headers["x-vault-token"]
         )
@@ -97,7 +97,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def serving(certificate: Path, host: str = "127.0.0.1") -> Iterator[Vault]:
+def running_vault(certificate: Path, host: str = "127.0.0.1") -> Iterator[Vault]:
     with Vault(certificate, host) as vault:
         threading.Thread(target=vault.serve_forever, args=(0.02,), daemon=True).start()
         try:
@@ -120,7 +120,7 @@ class Import:
         )
         assert MARKER not in done.stdout + done.stderr
         self.status = done.returncode
-        self.said = done.stderr
+        self.stderr = done.stderr
         self.secrets = {
             entry["name"].removeprefix(prefix): f"{entry['result']} {entry.get('reason', '')}".strip()
             for entry in (json.loads(done.stdout)["secrets"] if done.stdout else [])
@@ -128,4 +128,4 @@ class Import:
 
     @property
     def outcome(self) -> tuple[int, dict[str, str] | str]:
-        return self.status, self.secrets or self.said
+        return self.status, self.secrets or self.stderr
