@@ -10,9 +10,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from support.admin import admin_json
-from support.audit import metrics
 from support.cluster import Cluster
 from support.functions import user_clients
+from support.metrics import metrics
 from support.node import Node
 
 from .load import CONNECTIONS, create_secrets, secret_name, secrets_for_puts, signed_puts, wrk

@@ -11,7 +11,6 @@ from harness.cluster import Cluster
 from harness.network import Addresses, LoopbackNetwork, free_ports
 from harness.node import Node
 from harness.program import Program, executable
-from support.node import REPOSITORY
 from support.signing import SignedRequest, Signer
 from support.waiting import wait_for
 from support.wire import Connection, tls_context
@@ -54,7 +53,7 @@ class Conclave:
         network = DirectNetwork()
         stack.callback(network.remove)
         self.cluster = Cluster(
-            folder, "", Program(program or executable(REPOSITORY)), network, stack, images=False, throttles=False, true_clocks=True,
+            folder, "", Program(program or Path(executable())), network, stack, images=False, throttles=False, true_clocks=True,
             options=[] if has_trail else without_trail(program))
         self.cluster.start(NODES, lambda words: None)
         told = json.loads(self.cluster.clients_file.read_text())

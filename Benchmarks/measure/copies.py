@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-from support.audit import metrics
 from support.cluster import Cluster
+from support.metrics import metrics
 from support.node import Node, executable
 from support.waiting import wait_for
 

@@ -17,13 +17,14 @@ from dataclasses import dataclass
 
 import pytest
 
-from support.audit import AUDITED, metrics, records
+from support.audit import AUDITED, records
 from support.costs import MIB, signer, start_capped
 from support.findings import findings_with_code, wait_for_no_finding
 from support.functions import make_role, zip_archive
 from support.identities import client_with_credentials, document
 from support.keys import Identity, new_account_root, user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name
 from support.waiting import wait_for
 from support.wire import Answer, Connection

@@ -4,27 +4,22 @@ themselves.
 All other credential sources are disabled, and only 127.0.0.1 is called.
 """
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
-import base64
 import json
 import os
 import re
-import shlex
 import signal
 import socket
-import ssl
 import stat
 import subprocess
 import sys
-import threading
 import time
-from collections.abc import Iterator
-from http.client import HTTPConnection
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any, Callable
-from urllib.parse import parse_qs
+from typing import Any
 
 import boto3
 import pytest
@@ -32,6 +27,7 @@ from botocore.auth import SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
+from support.agent import READ_SECRET, ROLE, cluster, pod, start  # noqa: F401
 from support.certificates import Authority
 from support.marks import LONG
 from support.node import Node, executable, new_value, plain_environment
@@ -39,234 +35,7 @@ from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
 
-ROLE = "arn:aws:iam::123456789012:role/app"
 AWS = Path(sys.executable).with_name("aws")
-
-# Reads a secret with boto3's default credential chain. Prints the source of the credentials, then the value.
-READ_SECRET = """
-import boto3, sys
-session = boto3.session.Session()
-print(session.get_credentials().method, session.client("secretsmanager").get_secret_value(SecretId=sys.argv[1])["SecretString"])
-"""
-
-
-class FakeCluster:
-    """Implements only what the agent needs: role sessions, and secret values for callers with a session."""
-
-    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
-        """`like` is another node of the same cluster, whose CA and values this one shares."""
-        self.authority: Authority = like.authority if like else Authority(folder)
-        self.values: dict[tuple[str, str], dict] = like.values if like else {}
-        self.reads: list[str] = []
-        self.lifetime = 3600
-        self.sessions = 0
-        self.requests: list[dict] = []
-        self.refusal: int | None = None
-        self.refusal_code = "AccessDenied"
-        self.responsive = threading.Event()
-        self.responsive.set()
-        fake = self
-
-        class Handler(BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def do_POST(self) -> None:
-                body = self.rfile.read(int(self.headers["content-length"])).decode()
-                status, answer = fake.answer(self.headers, body)
-                fake.responsive.wait()
-                self.send_response(status)
-                self.send_header("content-length", str(len(answer)))
-                self.end_headers()
-                self.wfile.write(answer.encode())
-
-            def log_message(self, *_: Any) -> None:
-                pass
-
-        class Server(ThreadingHTTPServer):
-            daemon_threads = True
-
-            def handle_error(self, *_: Any) -> None:
-                pass  # The client disconnected.
-
-        self._server = Server(("127.0.0.1", 0), Handler)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(*self.authority.issue())
-        self._server.socket = context.wrap_socket(self._server.socket, server_side=True, do_handshake_on_connect=False)
-        threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
-
-    def end(self) -> None:
-        self.responsive.set()
-        self._server.shutdown()
-        self._server.server_close()
-
-    @property
-    def environment(self) -> dict:
-        return {
-            "AWS_ENDPOINT_URL": f"https://127.0.0.1:{self._server.server_port}",
-            "AWS_CA_BUNDLE": str(self.authority.file),
-            "AWS_REGION": "eu-test-1",
-        }
-
-    def answer(self, headers: Any, body: str) -> tuple[int, str]:
-        if self.refusal:
-            code = f"<Code>{self.refusal_code}</Code>"
-            return (
-                self.refusal,
-                f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>",
-            )
-        if headers["x-amz-target"] == "Conclave.WatchSecrets":
-            # Respond as release 0.8.0 does, which makes the agent fall back to polling.
-            return 400, json.dumps({"__type": "UnknownOperationException"})
-        if "x-amz-target" in headers:
-            return self._value(headers, json.loads(body))
-        form = {name: values[0] for name, values in parse_qs(body, strict_parsing=True).items()}
-        self.requests.append({**form, "authorization": headers["authorization"]})
-        self.sessions += 1
-        expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.lifetime))
-        action = form["Action"]
-        return 200, (
-            f'<{action}Response xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><{action}Result><Credentials>'
-            f"<AccessKeyId>ASIA{self.sessions}</AccessKeyId><SecretAccessKey>s3cr3t/{self.sessions}+=</SecretAccessKey>"
-            f"<SessionToken>t0k3n/{self.sessions}+=</SessionToken><Expiration>{expiry}</Expiration></"
-            f"Credentials></{action}Result></{action}Response>"
-        )
-
-    def _value(self, headers: Any, question: dict) -> tuple[int, str]:
-        assert (
-            f"Credential=ASIA{self.sessions}/" in headers["authorization"]
-            and headers["x-amz-security-token"] == f"t0k3n/{self.sessions}+="
-        )
-        found = self.values.get((question["SecretId"], question.get("VersionStage", "AWSCURRENT")))
-        self.reads.append(question["SecretId"])
-        if not found:
-            return 400, json.dumps(
-                {"__type": "ResourceNotFoundException", "Message": "Secrets Manager can't find the specified secret."}
-            )
-        return 200, json.dumps({"Name": question["SecretId"], "VersionId": "v", **found})
-
-
-class Agent:
-    """A running agent, with helpers that act as the application next to it."""
-
-    def __init__(self, folder: Path, environment: dict, *options: str) -> None:
-        self.folder = folder
-        self.token_file = folder / "token"
-        self.log = folder / "agent.log"
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                [
-                    executable(),
-                    "agent",
-                    "--listen",
-                    "127.0.0.1:0",
-                    "--token-file",
-                    str(self.token_file),
-                    "--log-level",
-                    "debug",
-                    *options,
-                ],
-                env=plain_environment(**{"HOME": str(folder), **environment}),
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                text=True,
-            )
-        self.lines: dict = {}
-        assert self.process.stdout
-        while "AWS_CA_BUNDLE" not in self.lines:
-            line = self.process.stdout.readline()
-            assert line, self.log.read_text()
-            (assignment,) = shlex.split(line.removeprefix("export "))
-            self.lines.update([assignment.split("=", 1)])
-
-    def signal(self, number: int) -> None:
-        self.process.send_signal(number)
-
-    def stop(self) -> int:
-        self.signal(signal.SIGTERM)
-        return self.process.wait(10)
-
-    @property
-    def application(self) -> dict:
-        """The application's environment: the variables that the agent printed, and no other source of credentials."""
-        nothing = {
-            "AWS_CONFIG_FILE": os.devnull,
-            "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-            "AWS_EC2_METADATA_DISABLED": "true",
-        }
-        return plain_environment(HOME=str(self.folder), AWS_MAX_ATTEMPTS="1", AWS_PAGER="", **nothing, **self.lines)
-
-    def run(self, *command: object) -> str:
-        done = subprocess.run(
-            [str(part) for part in command],
-            env=self.application,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-        )
-        assert done.returncode == 0, f"{done.stderr}\n{self.log.read_text()}"
-        return done.stdout.strip()
-
-    def request(self, method: str = "GET", path: str = "/credentials", **headers: str) -> tuple[int, dict]:
-        """Sends a raw HTTP request to the agent, with the token unless `headers` override it."""
-        host, port = self.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split("/")[2].split(":")
-        connection = HTTPConnection(host, int(port), timeout=5)
-        connection.request(method, path, headers={"Authorization": self.token_file.read_text(), **headers})
-        answer = connection.getresponse()
-        return answer.status, json.loads(answer.read())
-
-    def credentials(self) -> dict | None:
-        status, answer = self.request()
-        return answer if status == 200 else None
-
-    def session(self) -> str:
-        """Returns the access key ID that the agent currently serves."""
-        return (self.credentials() or {}).get("AccessKeyId", "")
-
-
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[FakeCluster]:
-    folder = tmp_path / "cluster"
-    folder.mkdir()
-    made = FakeCluster(folder)
-    yield made
-    made.end()
-
-
-@pytest.fixture
-def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
-    """Yields start(environment, *options), which returns an agent that has its first credentials.
-
-    On teardown, asserts that no log contains a secret.
-    """
-    made: list[Agent] = []
-
-    def start(environment: dict, *options: str) -> Agent:
-        agent = Agent(tmp_path, environment, *options)
-        made.append(agent)
-        wait_for(agent.credentials, 10, "the first credentials")
-        return agent
-
-    yield start
-    for agent in made:
-        agent.process.kill()
-        agent.process.wait()
-        log = agent.log.read_text()
-        assert "s3cr3t" not in log and "t0k3n" not in log and "pl41n" not in log
-
-
-@pytest.fixture
-def pod(cluster: FakeCluster, tmp_path: Path) -> dict:
-    """The environment that a platform gives a container with a web identity."""
-    token = tmp_path / "identity"
-    token.write_text("a.b.c\n")
-    return {
-        **cluster.environment,
-        "AWS_ROLE_ARN": ROLE,
-        "AWS_WEB_IDENTITY_TOKEN_FILE": str(token),
-        "AWS_ROLE_SESSION_NAME": "pod-1",
-    }
 
 
 # ---------------------------------------------------------------- clients
@@ -455,106 +224,6 @@ def test_agent_stops_promptly_during_a_pending_request(start, pod, cluster):
     assert agent.stop() == 0 and time.monotonic() - began < 3
     assert not agent.token_file.exists()
     assert json.loads(agent.log.read_text().splitlines()[-1])["message"] == "stopped"
-
-
-# ---------------------------------------------------------------- secrets in files
-
-
-def test_secret_files_are_written_and_kept_up_to_date(start, pod, cluster, tmp_path):
-    old = new_value("ä" * 20_000)
-    new = new_value()
-    cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": old}
-    cluster.values["prod/db", "AWSPREVIOUS"] = {"SecretBinary": base64.b64encode(b"\0\xff").decode()}
-    current = tmp_path / "current"
-    previous = tmp_path / "previous"
-    trace = tmp_path / "told"
-    (tmp_path / "agent.yaml").write_text(
-        f"secrets: [{{name: prod/db, path: {previous}, mode: 0440, version-stage: AWSPREVIOUS}}]\n"
-        f"refresh-seconds: 1\nreload-command: 'cat {current} >> {trace}; echo "
-        f"${{AWS_ROLE_ARN-}}${{AWS_SECRET_ACCESS_KEY-}} >> {trace}'\n"
-    )
-    agent = start(pod, "--config", str(tmp_path / "agent.yaml"), "--secret", f"prod/db={current}")
-    wait_for(trace.exists, 10, "the files and the command")
-    assert current.read_text() == old and previous.read_bytes() == b"\0\xff"
-    assert [stat.S_IMODE(path.stat().st_mode) for path in (current, previous)] == [0o400, 0o440]
-    seen = set()
-    cluster.values["prod/db", "AWSCURRENT"] = {"SecretString": new}
-    wait_for(lambda: seen.add(current.read_text()) or new in seen, 10, "the new value", every=0)
-    assert seen <= {old, new}, "a part of a value was in the file"
-    wait_for(lambda: trace.read_text().count(ROLE) == 2, 10, "the command to run again")
-    # A deleted file is restored, even though the secret has not changed.
-    previous.unlink()
-    wait_for(previous.exists, 10, "the file to come back")
-    # A file keeps its content when its secret no longer exists.
-    cluster.values.clear()
-    wait_for(lambda: "ResourceNotFoundException" in agent.log.read_text(), 10, "a word in the log")
-    assert current.read_text() == new
-    assert agent.stop() == 0 and current.read_text() == new
-    assert not list(tmp_path.glob("*.partial*"))
-
-
-def test_one_reload_command_runs_at_a_time(start, pod, cluster, tmp_path):
-    """SIGHUP restarts the agent's work, even while the command runs. Changes made meanwhile trigger a reload once it
-    ends.
-    """
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    file = tmp_path / "x"
-    trace = tmp_path / "told"
-    may_end = tmp_path / "may-end"
-    command = f"echo begun $(cat {file}) >> {trace}; until [ -e {may_end} ]; do sleep 0.1; done; echo ended >> {trace}"
-    agent = start(pod, "--secret", f"x={file}", "--reload-command", command)
-    try:
-        wait_for(trace.exists, 10, "the command")
-        cluster.values["x", "AWSCURRENT"] = {"SecretString": "two"}
-        agent.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: file.read_text() == "two", 10, "the new value")
-        agent.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: agent.log.read_text().count("have new credentials") == 3, 10, "the work to begin anew")
-    finally:
-        may_end.touch()
-    wait_for(lambda: agent.log.read_text().count("ran the reload command") == 2, 10, "the second command")
-    assert trace.read_text() == "begun one\nended\nbegun two\nended\n"
-
-
-def test_a_process_is_signalled_after_a_change(start, pod, cluster, tmp_path):
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    script = (
-        "import signal; signal.signal(signal.SIGUSR1, lambda *_: print('told', "
-        "flush=True)); print('ready', flush=True)\n"
-        "while True: signal.pause()"
-    )
-    application = subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE, text=True)
-    try:
-        assert application.stdout and application.stdout.readline() == "ready\n"
-        (tmp_path / "pid").write_text(f"{application.pid}\n")
-        start(
-            pod,
-            "--secret",
-            f"x={tmp_path / 'x'}",
-            "--reload-pid-file",
-            str(tmp_path / "pid"),
-            "--reload-signal",
-            "usr1",
-        )
-        assert application.stdout.readline() == "told\n" and (tmp_path / "x").read_text() == "one"
-    finally:
-        application.kill()
-        application.wait()
-
-
-@pytest.mark.skipif(os.getuid() != 0, reason="only root can give files away")
-def test_secret_and_token_files_get_the_configured_owner(start, pod, cluster, tmp_path):
-    cluster.values["x", "AWSCURRENT"] = {"SecretString": "one"}
-    (tmp_path / "agent.yaml").write_text(
-        f"secrets: [{{name: x, path: {tmp_path / 'x'}, owner: 'nobody:0'}}]\ntoken-owner: nobody\n"
-    )
-    agent = start(pod, "--config", str(tmp_path / "agent.yaml"))
-    wait_for((tmp_path / "x").exists, 10, "the file")
-    assert (
-        (tmp_path / "x").owner() == "nobody"
-        and (tmp_path / "x").group() == "root"
-        and agent.token_file.owner() == "nobody"
-    )
 
 
 # ---------------------------------------------------------------- a real node

@@ -1,75 +1,26 @@
-"""Tests `conclave agent` with the file system: path resolution, pending reloads, and the effects of SIGHUP."""
+"""The files that `conclave agent` writes: links, file types, modes and conflicting paths."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
 
 from __future__ import annotations
 
-import json
 import os
-import signal
-import socket
 import stat
 import subprocess
 from pathlib import Path
 
 import pytest
 
-import test_agent
-from support.marks import LONG
-from support.node import executable, plain_environment
-from support.waiting import wait_for
-from test_agent import ROLE, Agent, FakeCluster
+from support.agent import cluster, mode, pod, put, sample_secrets, start, startup_error, wait_for_content, wait_for_log  # noqa: F401
+from support.node import executable
+from support.operator import conclave
 
-pytestmark = pytest.mark.about("agent")
+pytestmark = [pytest.mark.about("agent"), pytest.mark.usefixtures("sample_secrets")]
 
-cluster = test_agent.cluster
-pod = test_agent.pod
-start = test_agent.start
 
 as_root = pytest.mark.skipif(os.getuid() != 0, reason="needs a second user, a device or a mount")
 OTHER_USER = 54321
-
-
-@pytest.fixture(autouse=True)
-def values(cluster: FakeCluster) -> None:
-    put(cluster, "x", "pl41n-x")
-    put(cluster, "y", "pl41n-y")
-
-
-def put(cluster: FakeCluster, name: str, value: str) -> None:
-    cluster.values[name, "AWSCURRENT"] = {"SecretString": value}
-
-
-def wait_for_content(path: Path, text: str) -> None:
-    wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
-
-
-def wait_for_log(agent: Agent, text: str, count: int = 1) -> None:
-    wait_for(lambda: agent.log.read_text().count(text) >= count, 20, f"'{text}' in the log")
-
-
-def wait_for_polls(cluster: FakeCluster, count: int = 2) -> None:
-    """Waits until the agent has completed `count` new polls of the secret `x`."""
-    before = cluster.reads.count("x")
-    wait_for(lambda: cluster.reads.count("x") > before + count, 30, "more looks")
-
-
-def startup_error(environment: dict, folder: Path, *options: object, before: tuple = ()) -> str:
-    """Runs an agent that must fail to start, and returns its error output."""
-    with open(folder / "errors", "w") as errors:
-        done = subprocess.run(
-            [str(word) for word in (*before, executable(), "agent", *options)],
-            env=plain_environment(HOME=str(folder), **environment),
-            cwd=folder,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=errors,
-            timeout=15,
-        )
-    assert done.returncode == 1 and not done.stdout
-    return (folder / "errors").read_text()
-
-
-def mode(path: Path) -> int:
-    return stat.S_IMODE(path.stat().st_mode)
 
 
 # ---------------------------------------------------------------- links
@@ -279,287 +230,7 @@ def test_token_file_cannot_overwrite_the_web_identity_token(pod, tmp_path):
     assert (tmp_path / "identity").read_text() == "a.b.c\n"
 
 
-# ---------------------------------------------------------------- reloads
-
-
-@pytest.mark.parametrize("end", [signal.SIGTERM, signal.SIGKILL])
-def test_pending_reload_survives_an_agent_restart(start, pod, cluster, tmp_path, end):
-    app = tmp_path / "app"
-    works = tmp_path / "works"
-    trace = tmp_path / "told"
-    app.mkdir()
-    options = (
-        "--refresh-seconds",
-        "1",
-        "--secret",
-        f"x={app}/x",
-        "--reload-command",
-        f"test -e {works} && cat {app}/x >> {trace}",
-    )
-    agent = start(pod, *options)
-    wait_for_log(agent, "the application was not told")
-    agent.signal(end)
-    agent.process.wait(10)
-    assert {path.name: path.read_text() for path in app.iterdir()} == {"x": "pl41n-x", ".x.reload": ""}
-
-    # The pending reload runs even while the cluster is unavailable.
-    works.touch()
-    cluster.refusal = 503
-    agent = Agent(tmp_path, pod, *options)
-    try:
-        wait_for_log(agent, "ran the reload command")
-    finally:
-        agent.stop()
-    assert os.listdir(app) == ["x"]
-
-    cluster.refusal = None
-    start(pod, *options)
-    wait_for_polls(cluster, 1)
-    assert trace.read_text() == "pl41n-x"
-
-
-def test_pending_reload_runs_once_its_directory_exists(start, pod, tmp_path):
-    volume = tmp_path / "volume"
-    trace = tmp_path / "told"
-    volume.mkdir()
-    (volume / "x").write_text("pl41n-x")
-    (volume / "x").chmod(0o400)
-    (volume / ".x.reload").touch()
-    agent = start(
-        pod, "--refresh-seconds", "1", "--secret", f"x={tmp_path}/app/x", "--reload-command", f"echo told > {trace}"
-    )
-    wait_for_log(agent, "there is no directory")
-    volume.rename(tmp_path / "app")
-    wait_for_content(trace, "told\n")
-
-
-def test_reload_interrupted_by_a_kill_runs_again(start, pod, tmp_path):
-    killed = tmp_path / "killed"
-    trace = tmp_path / "told"
-    options = (
-        "--secret",
-        f"x={tmp_path}/x",
-        "--reload-command",
-        f"if mkdir {killed}; then kill -KILL $PPID; else echo told > {trace}; fi",
-    )
-    assert Agent(tmp_path, pod, *options).process.wait(20) == -signal.SIGKILL
-    start(pod, *options)
-    wait_for_content(trace, "told\n")
-
-
-def test_a_reload_command_may_change_the_mode(start, pod, cluster, tmp_path):
-    file = tmp_path / "x"
-    trace = tmp_path / "told"
-    agent = start(
-        pod,
-        "--refresh-seconds",
-        "1",
-        "--secret",
-        f"x={file}",
-        "--reload-command",
-        f"chmod 440 {file}; umask >> {trace}",
-    )
-    wait_for_log(agent, "ran the reload command")
-    wait_for_polls(cluster)
-    assert trace.read_text() == "0077\n" and mode(file) == 0o440
-    # A mode change by anyone else is reverted, and the reload command runs again.
-    file.chmod(0o644)
-    wait_for_log(agent, "ran the reload command", 2)
-    assert mode(file) == 0o440
-
-
-def test_external_mode_change_is_reverted_while_the_reload_fails(start, pod, cluster, tmp_path):
-    file = tmp_path / "x"
-    agent = start(pod, "--refresh-seconds", "3600", "--secret", f"x={file}", "--reload-command", "false")
-    wait_for_log(agent, "the application was not told")
-    file.chmod(0o644)
-    wait_for_log(agent, "the application was not told", agent.log.read_text().count("the application was not told") + 1)
-
-    def is_restored() -> bool:
-        # Keep signalling, since a refresh does not touch file modes while the reload command runs.
-        agent.signal(signal.SIGHUP)
-        return mode(file) == 0o400
-
-    wait_for(is_restored, 20, "the mode", every=0.3)
-
-
-def test_restoring_a_mode_does_not_trigger_a_reload(start, pod, cluster, tmp_path):
-    file = tmp_path / "x"
-    trace = tmp_path / "told"
-    agent = start(pod, "--refresh-seconds", "1", "--secret", f"x={file}", "--reload-command", f"echo >> {trace}")
-    wait_for_log(agent, "ran the reload command")
-    file.chmod(0o644)
-    wait_for(lambda: mode(file) == 0o400, 20, "the mode")
-    wait_for_polls(cluster, 1)
-    assert trace.read_text() == "\n"
-
-
-@LONG
-def test_failures_do_not_slow_the_other_secrets(start, pod, cluster, tmp_path):
-    """Eight polls take 8 s. With exponential backoff they would take more than 90 s."""
-    start(
-        pod,
-        "--refresh-seconds",
-        "1",
-        "--secret",
-        f"missing={tmp_path}/m",
-        "--secret",
-        f"x={tmp_path}/x",
-        "--reload-command",
-        "false",
-    )
-    wait_for(lambda: cluster.reads.count("x") >= 8, 40, "eight looks")
-
-
-def test_only_the_missing_secret_is_retried(start, pod, cluster, tmp_path):
-    start(pod, "--refresh-seconds", "3600", "--secret", f"late={tmp_path}/late", "--secret", f"x={tmp_path}/x")
-    wait_for_content(tmp_path / "x", "pl41n-x")
-    put(cluster, "late", "pl41n-late")
-    wait_for_content(tmp_path / "late", "pl41n-late")
-    wait_for(lambda: cluster.reads.count("late") == 2, 20, "the second try")
-    assert cluster.reads.count("x") == 1
-
-
-# ---------------------------------------------------------------- the configuration
-
-
-def test_sighup_reloads_the_configuration(start, pod, cluster, tmp_path):
-    file = tmp_path / "agent.yaml"
-    x = tmp_path / "x"
-    y = tmp_path / "y"
-    trace = tmp_path / "told"
-    del pod["AWS_ROLE_ARN"]
-    file.write_text(f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {x}}}]\n")
-    agent = start(pod, "--config", str(file))
-    wait_for_content(x, "pl41n-x")
-
-    def change(text: str) -> None:
-        file.write_text(text)
-        agent.signal(signal.SIGHUP)
-
-    change(
-        f"role-arn: {ROLE}2\ntoken-owner: '{os.getuid()}'\nreload-command: cat {y} > "
-        f"{trace}\nsecrets: [{{name: y, path: {y}, mode: '0440'}}]\n"
-    )
-    wait_for_content(trace, "pl41n-y")
-    assert (
-        mode(y) == 0o440
-        and cluster.requests[-1]["RoleArn"] == f"{ROLE}2"
-        and cluster.reads == ["x", "y"]
-        and x.exists()
-    )
-    wait_for_log(agent, "takes effect at the next start")
-
-    mistakes = {
-        "a: b: c": "is not valid YAML",
-        "": "is empty",
-        f"role-arn: {ROLE}\nsecrets: [{{name: x, path: {file}}}]": "are the same file",
-    }
-    for number, (text, cause) in enumerate(mistakes.items()):
-        put(cluster, "y", f"pl41n-{number}")
-        change(text)
-        wait_for_content(trace, f"pl41n-{number}")
-        errors = [json.loads(line) for line in agent.log.read_text().splitlines() if "keeping the old one" in line]
-        assert cause in errors[number]["reason"]
-
-    # Sessions of a role that is no longer configured are not served.
-    cluster.refusal = 503
-    change(f"role-arn: {ROLE}3\n")
-    wait_for(lambda: agent.request()[0] == 503, 20, "the end of the old role's credentials")
-
-
-def test_sighup_keeps_a_configuration_read_from_a_pipe(start, pod, cluster, tmp_path):
-    pipe = tmp_path / "agent.yaml"
-    os.mkfifo(pipe)
-    with subprocess.Popen(["sh", "-c", f"echo 'secrets: [{{name: x, path: {tmp_path}/x}}]' > {pipe}"]):
-        agent = start(pod, "--config", str(pipe))
-    wait_for_content(tmp_path / "x", "pl41n-x")
-    put(cluster, "x", "pl41n-new")
-    agent.signal(signal.SIGHUP)
-    wait_for_content(tmp_path / "x", "pl41n-new")
-
-
-@pytest.mark.parametrize("text", ["", "# nothing yet\n", "---\n", "{}", "secrets:\n"])
-def test_empty_configuration_is_reported_as_the_cause(pod, tmp_path, text):
-    (tmp_path / "agent.yaml").write_text(text)
-    no_directory = {"XDG_RUNTIME_DIR": "", "RUNTIME_DIRECTORY": ""}
-    for environment, options in (({}, ()), ({**pod, **no_directory}, ()), (pod, ("--listen", "none"))):
-        message = startup_error(environment, tmp_path, "--config", "agent.yaml", *options)
-        assert "the configuration file 'agent.yaml' is empty" in message and "--token-file" not in message
-
-
-# ---------------------------------------------------------------- several nodes
-
-
-def test_agent_fails_over_to_a_working_node(start, pod, cluster, tmp_path):
-    second = FakeCluster(cluster.authority.folder, like=cluster)
-    try:
-        with socket.socket() as closed:
-            closed.bind(("127.0.0.1", 0))
-            urls = [
-                f"https://127.0.0.1:{closed.getsockname()[1]}",
-                pod.pop("AWS_ENDPOINT_URL"),
-                second.environment["AWS_ENDPOINT_URL"],
-            ]
-            (tmp_path / "agent.yaml").write_text(f"endpoint-url: {json.dumps(urls)}\n")
-            agent = start(
-                pod, "--config", str(tmp_path / "agent.yaml"), "--refresh-seconds", "1", "--secret", f"x={tmp_path}/x"
-            )
-            assert agent.lines["AWS_ENDPOINT_URL"] == urls[0]
-            wait_for_content(tmp_path / "x", "pl41n-x")
-            assert not second.reads
-
-            second.sessions = cluster.sessions
-            cluster.refusal = 503
-            put(cluster, "x", "pl41n-new")
-            wait_for_content(tmp_path / "x", "pl41n-new")
-            assert (
-                second.reads
-                and "changed to another node" in agent.log.read_text()
-                and "cannot refresh" not in agent.log.read_text()
-            )
-
-            def once() -> subprocess.CompletedProcess:
-                command = [executable(), "agent", "credentials", "--endpoint-url", ", ".join(urls)]
-                return subprocess.run(
-                    command,
-                    env=plain_environment(**pod),
-                    stdin=subprocess.DEVNULL,
-                    capture_output=True,
-                    text=True,
-                    timeout=60,
-                )
-
-            agent.stop()
-            assert json.loads(once().stdout)["AccessKeyId"] == "ASIA2"
-            # A refusal is final: the agent does not try the next node.
-            cluster.refusal = 403
-            assert "AccessDenied" in once().stderr and second.sessions == 2
-    finally:
-        second.end()
-
-
-@pytest.mark.real
-def test_agent_fails_over_from_hanging_nodes(pod, cluster, tmp_path):
-    """One node never finishes the TLS handshake, and another never responds."""
-    hanging = FakeCluster(cluster.authority.folder, like=cluster)
-    hanging.responsive.clear()
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        urls = [
-            f"https://127.0.0.1:{silent.getsockname()[1]}",
-            hanging.environment["AWS_ENDPOINT_URL"],
-            pod["AWS_ENDPOINT_URL"],
-        ]
-        agent = Agent(tmp_path, pod, "--endpoint-url", ",".join(urls), "--secret", f"x={tmp_path}/x")
-        try:
-            wait_for((tmp_path / "x").exists, 60, "the file")
-        finally:
-            agent.process.kill()
-            agent.process.wait()
-            hanging.end()
-
-
-# ---------------------------------------------------------------- the probe
+# ---------------------------------------------------------------- the probe and the configuration
 
 
 def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluster, tmp_path):
@@ -583,3 +254,13 @@ def test_documented_startup_probe_passes_once_the_files_exist(start, pod, cluste
     put(cluster, "prod/db", "pl41n-db")
     wait_for_content(tmp_path / "password", "pl41n-db")
     assert probe().returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("mode", "sentence"), [("416", 'like "0640"'), ("420", 'like "0644"'), ("0666", "lets everybody change")]
+)
+def test_agent_rejects_decimal_and_world_writable_file_modes(tmp_path, mode, sentence):
+    # The agent reads its config file before it notices the missing endpoint, so it never starts.
+    (tmp_path / "agent.yaml").write_text(f"secrets: [{{name: db, path: {tmp_path / 'db'}, mode: {mode}}}]\n")
+    done = conclave("agent", "--config", tmp_path / "agent.yaml")
+    assert done.returncode != 0 and sentence in done.stderr

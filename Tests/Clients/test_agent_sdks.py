@@ -1,5 +1,8 @@
 """Tests `conclave agent` with the old SDKs that distributions ship."""
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
 import json
@@ -8,14 +11,10 @@ import sys
 
 import pytest
 
-import test_agent
+from support.agent import cluster, pod, start  # noqa: F401
 from support.debian import unpack_packages
 from support.node import Node, executable
 from support.programs import conda
-
-cluster = test_agent.cluster
-pod = test_agent.pod
-start = test_agent.start
 
 pytestmark = [pytest.mark.about("agent"), pytest.mark.real]
 

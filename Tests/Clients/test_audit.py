@@ -14,15 +14,16 @@ from botocore.exceptions import ClientError
 from botocore.serialize import create_serializer
 
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, metrics, records, wait_for_records
+from support.audit import AUDITED, assert_not_stored, records, wait_for_records
 from support.functions import Invocation, register, user_clients
 from support.identities import client_with_credentials, document
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import ACCOUNT, Node, new_name, new_token, new_value, with_options
 from support.operator import conclave, refusal
 from support.regions import Regions
 from support.waiting import wait_for
-from test_web_identity import Platform
+from support.web_identity import Platform
 
 pytestmark = pytest.mark.about("audit")
 
@@ -182,12 +183,6 @@ def test_every_call_by_every_kind_of_caller_has_one_record(node):
         ), operation
         assert record["readOnly"] == operation.startswith(READ_ONLY_PREFIXES), operation
     assert_not_stored(node, marker, *(key["SecretAccessKey"] for key in keys), keys[2]["SessionToken"])
-
-
-def assert_not_stored(node, *texts):
-    stored = b"".join(file.read_bytes() for file in (node.data / "audit").glob("*.records"))
-    assert not any((node.data / "audit").glob("*.packed")), "these would have to be unpacked"
-    assert stored and not any(text.encode() in stored for text in texts)
 
 
 def test_every_kind_of_read_records_the_version_it_returned(node, sm, secret, name, value):

@@ -12,11 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from support.audit import AUDITED, metrics, running_sink
+from support.audit import AUDITED
+from support.audit_sink import running_sink
 from support.certificates import Authority
 from support.company import create_certificate, free_port, is_listening, key_path
 from support.debian import unpack_packages
 from support.marks import LONG
+from support.metrics import metrics
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 

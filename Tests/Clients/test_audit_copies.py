@@ -9,23 +9,24 @@ import shutil
 import pytest
 
 from support.admin import admin_json, run_admin
-from support.audit import AUDITED, metrics, records, verification_results, wait_for_records, wait_until_anchored
-from support.cluster import Cluster
+from support.audit import records, verification_results, wait_for_records, wait_until_anchored
+from support.audit_copies import (
+    audited_cluster,
+    copy_folders,
+    file_containing,
+    request_ids,
+    restart,
+    wait_until_copied,
+    wait_until_packed,
+)
 from support.findings import wait_for_finding, wait_for_no_finding, warnings
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import new_name
 from support.operator import conclave
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
-
-
-def audited_cluster(folder, count, *options):
-    cluster = Cluster(folder, options=[*AUDITED, *options])
-    try:
-        yield cluster.start(count)
-    finally:
-        cluster.end()
 
 
 @pytest.fixture(scope="module")
@@ -47,31 +48,12 @@ def create_and_read_secret(node):
     return name, client.get_secret_value(SecretId=name)["ResponseMetadata"]["RequestId"]
 
 
-def copy_folders(cluster, node):
-    folder = f"node-{cluster.number(node)}"
-    return [other.data / "audit-copies" / folder for other in cluster.nodes if other is not node]
-
-
-def file_containing(folder, name):
-    return next((file for file in folder.glob("*.records") if name.encode() in file.read_bytes()), None)
-
-
-def wait_until_copied(cluster, node, name):
-    folders = copy_folders(cluster, node)
-    wait_for(lambda: all(file_containing(folder, name) for folder in folders), 10, "the copies", every=0.1)
-    wait_for(lambda: metrics(node)["conclave_audit_uncopied_records"] == 0, 10, "the last record's copy", every=0.1)
-
-
 def corrupt_record(file, name):
     """Changes one byte of the first record that contains `name`. Returns the file's new content."""
     with file.open("r+b") as opened:
         opened.seek(file.read_bytes().index(name.encode()))
         opened.write(b"#")
     return file.read_bytes().rstrip(b"\0")
-
-
-def request_ids(done):
-    return [json.loads(line)["requestID"] for line in done.stdout.splitlines()]
 
 
 def search(node, name, command="search", *options):
@@ -82,17 +64,6 @@ def repair(node, *options):
     done = run_admin(node, "audit", "repair", *options)
     assert done.stdout, done.stderr
     return done.returncode, json.loads(done.stdout)["files"]
-
-
-def restart(cluster, node, *options, change=lambda: None):
-    node.stop()
-    change()
-    node.start(same_port=True, options=options)
-    cluster.wait_until_healthy()
-
-
-def wait_until_packed(*folders):
-    wait_for(lambda: all(len(list(folder.glob("*.records"))) == 1 for folder in folders), 60, "the compression")
 
 
 def is_intact(node):

@@ -10,11 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from support.admin import run_admin
-from support.identities import client_with_credentials, document
-from support.marks import LONG
-from support.node import with_options
-from support.operator import conclave
-from test_audit_copies import (
+from support.audit_copies import (
     audited_cluster,
     copy_folders,
     file_containing,
@@ -23,6 +19,10 @@ from test_audit_copies import (
     wait_until_copied,
     wait_until_packed,
 )
+from support.identities import client_with_credentials, document
+from support.marks import LONG
+from support.node import with_options
+from support.operator import conclave
 
 pytestmark = pytest.mark.about("audit")
 

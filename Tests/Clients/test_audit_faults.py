@@ -12,19 +12,13 @@ import pytest
 
 from harness.program import read_status
 from support.admin import admin_json, run_admin
-from support.audit import (
-    AUDITED,
-    metrics,
-    records,
-    running_sink,
-    verification_results,
-    wait_for_records,
-    wait_until_anchored,
-)
+from support.audit import AUDITED, records, verification_results, wait_for_records, wait_until_anchored
+from support.audit_sink import running_sink
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.disk import small_file_system
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name, new_token
 from support.operator import conclave
 from support.release import state_hashes_match

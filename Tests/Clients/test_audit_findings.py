@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from support.admin import run_admin
-from support.audit import records, running_sink, wait_for_records, wait_until_anchored
+from support.audit import records, wait_for_records, wait_until_anchored
+from support.audit_sink import running_sink
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.findings import WATCHED, findings_with_code, run_advice, wait_for_finding, wait_for_no_finding

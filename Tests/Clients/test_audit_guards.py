@@ -10,20 +10,13 @@ import pytest
 
 from support import functions
 from support.admin import run_admin
-from support.audit import (
-    AUDITED,
-    AuditSink,
-    metrics,
-    records,
-    running_sink,
-    verification_results,
-    wait_for_records,
-    wait_until_anchored,
-)
+from support.audit import AUDITED, records, verification_results, wait_for_records, wait_until_anchored
+from support.audit_sink import AuditSink, running_sink
 from support.certificates import Authority
 from support.identities import client_with_credentials
 from support.keys import new_account_root, outcome, user
 from support.marks import LONG, long_cases
+from support.metrics import metrics
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")

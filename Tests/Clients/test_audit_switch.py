@@ -85,25 +85,6 @@ def test_first_call_to_each_node_is_audited(cluster):
     assert not findings_with_code(cluster.nodes[0], "audit-off")
 
 
-@LONG
-def test_empty_search_gives_hints_only_for_the_filters_used(cluster):
-    def search(*options):
-        done = conclave("audit", "search", "--data-dir", cluster.nodes[0].data, *options)
-        assert done.returncode == 0, done.stderr
-        return done.stdout + done.stderr
-
-    assert search("--action", "GetSecretValu") == (
-        "No record matches.\n'GetSecretValu' is not an action that Conclave knows. Did you mean GetSecretValue?\n"
-    )
-    assert "GetSecretValue?" in search("--action", "GetSecret") and "Give a whole name" in search("--action", "read")
-    for known in ("RotationFailed", "restore-secret", "Nothing*"):
-        assert search("--action", known) == "No record matches.\n"
-    for given, other in (("--principal", "--secret"), ("--secret", "--principal")):
-        assert given in (hint := search(given, "anne")) and other not in hint
-    assert "GetRandomPassword" in search("--since", "1w", "--action", "GetRandomPassword")
-    assert search("--until", "1w") == "No record matches.\n"
-
-
 def test_switch_applies_to_all_nodes_and_is_audited(cluster):
     first, second, _ = cluster.nodes
     before = [read(node) for node in cluster.nodes]

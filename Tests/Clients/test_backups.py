@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import shutil
 from pathlib import Path
-from typing import Any, Callable
+from typing import Callable
 
 import pytest
 
@@ -15,22 +15,11 @@ from support.findings import WATCHED, findings_with_code, run_advice, wait_for_f
 from support.marks import LONG
 from support.node import Node, new_value
 from support.operator import conclave, refusal
+from support.snapshots import drill, schedule
 from support.waiting import wait_for
 from test_ops import scrape
 
 pytestmark = pytest.mark.about("backups")
-
-
-def schedule(node: Node, *options: object) -> dict[str, Any]:
-    """Runs `snapshot schedule` with `options` and returns the resulting status."""
-    done = conclave("operator", "snapshot", "schedule", "--data-dir", node.data, "--format", "json", *options)
-    assert done.returncode == 0, done.stderr
-    status: dict[str, Any] = json.loads(done.stdout)
-    return status
-
-
-def drill(node: Node) -> Any:
-    return conclave("operator", "snapshot", "drill", "--data-dir", node.data, "--format", "json")
 
 
 def snapshots(directory: Path) -> list[Path]:

@@ -20,6 +20,7 @@ from support.functions import STEPS, Invocation, command, raw_call, receive, reg
 from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
 from support.marks import LONG, long_cases
+from support.metrics import metrics
 from support.node import START_SECONDS, Node, executable, new_token, new_value
 from support.operator import refusal as sentence
 from support.refusals import refusal
@@ -280,7 +281,7 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     assert (
         json.loads(raw_call(copy, "SearchSecrets", Names=["scheduled"]).body)["SecretList"][0]["ClusterPaused"] is True
     )
-    assert audit.metrics(copy)["conclave_rotations_paused"] == 1
+    assert metrics(copy)["conclave_rotations_paused"] == 1
 
     copy.kill()
     command_output(copy.start(same_port=True), "cluster", "upgrade", "--activate")
@@ -292,4 +293,4 @@ def test_a_restored_cluster_runs_no_function_until_it_is_resumed(make_node, save
     for name in ("waiting", "scheduled"):
         assert Invocation(copy, functions[name]).event["Step"] == "createSecret"
     assert "cluster_paused" not in json.loads(command(copy, "rotation", "show", "waiting", "--format", "json").stdout)
-    assert audit.metrics(copy)["conclave_rotations_paused"] == 0
+    assert metrics(copy)["conclave_rotations_paused"] == 0

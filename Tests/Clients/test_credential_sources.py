@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
+from support.agent import ROLE, cluster, pod, start  # noqa: F401
 from support.node import executable, plain_environment
 from support.waiting import wait_for
-from test_agent import ROLE, cluster, pod, start  # noqa: F401
 
 pytestmark = pytest.mark.about("everyday", "agent")
 

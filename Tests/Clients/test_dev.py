@@ -1,5 +1,8 @@
 """`conclave dev`, as used by somebody who has just installed the program."""
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
 import json
@@ -10,107 +13,20 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from support.dev import Dev, dev, is_running  # noqa: F401
 from support.marks import LONG
-from support.node import REPOSITORY, START_SECONDS, STOP_SECONDS, executable, plain_environment
+from support.node import START_SECONDS, STOP_SECONDS, executable, plain_environment
 from support.operator import conclave, refusal
 from support.waiting import wait_for
 
 pytestmark = [pytest.mark.about("dev"), pytest.mark.usefixtures("dev_ports")]
-
-TOOLS = Path(sys.executable).parent
-
-
-class Dev:
-    """A running `conclave dev` and its output."""
-
-    def __init__(self, scratch: Path, *arguments: object, **environment: str) -> None:
-        self.scratch = scratch
-        self.shown = scratch / "shown"
-        with open(self.shown, "wb") as shown:
-            self.process = subprocess.Popen(
-                [executable(), "dev", *map(str, arguments)],
-                env=plain_environment(TMPDIR=str(scratch), **environment),
-                stdin=subprocess.DEVNULL,
-                stdout=shown,
-                stderr=shown,
-            )
-        wait_for(lambda: "Ctrl-C" in self.text or self.process.poll() is not None, START_SECONDS, "the lines to paste")
-        assert self.process.poll() is None, self.text
-
-    @property
-    def text(self) -> str:
-        return self.shown.read_text()
-
-    @property
-    def lines(self) -> list:
-        """The commands that `conclave dev` prints for the user to paste."""
-        return [line.strip() for line in self.text.splitlines() if line.startswith("  ")]
-
-    @property
-    def environment_file(self) -> Path:
-        return Path(shlex.split(self.lines[0])[1])
-
-    def pid(self, node: int = 1) -> int:
-        return int((self.environment_file.parent / f"node-{node}" / "pid").read_text())
-
-    @property
-    def runner(self) -> int:
-        return int((self.environment_file.parent / "runner" / "pid").read_text())
-
-    def shell(self, *lines: str) -> str:
-        """Runs `lines` in a separate shell that is already configured for AWS, and returns the output."""
-        done = subprocess.run(
-            ["bash", "-e", "-c", "\n".join(lines)],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            env=plain_environment(
-                PATH=f"{TOOLS}:{os.environ['PATH']}",
-                HOME=str(self.scratch),
-                AWS_PROFILE="work",
-                AWS_PAGER="",
-                NO_PROXY="127.0.0.1",
-            ),
-        )
-        assert done.returncode == 0, done.stderr
-        return done.stdout
-
-    def end(self, how: signal.Signals = signal.SIGINT) -> int:
-        if self.process.poll() is None:
-            self.process.send_signal(how)
-        return self.process.wait(STOP_SECONDS)
-
-
-@pytest.fixture
-def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
-    started: list = []
-
-    def start(*arguments: object, **environment: str) -> Dev:
-        scratch = tmp_path / f"dev-{len(started)}"
-        scratch.mkdir()
-        started.append(Dev(scratch, *arguments, **environment))
-        return started[-1]
-
-    yield start
-    for one in started:
-        one.end()
-
-
-def is_running(pid: int) -> bool:
-    """A zombie process has an empty command line, and counts as ended."""
-    try:
-        return Path(f"/proc/{pid}/cmdline").read_bytes() != b""
-    except FileNotFoundError:
-        return False
 
 
 def test_printed_commands_create_and_read_a_first_secret(dev: Callable[..., Dev]) -> None:
@@ -255,69 +171,6 @@ def test_crashed_node_is_restarted_but_a_stopped_one_is_not(dev: Callable[..., D
     os.kill(node, signal.SIGTERM)
     assert running.process.wait(STOP_SECONDS) == 1
     assert "no node is left" in running.text
-
-
-INVOKE = """
-import boto3, json
-trust = {"Statement": [{"Effect": "Allow", "Principal": {"Service": "lambda.amazonaws.com"}, "Action": "sts:AssumeRole"}]}
-iam, functions = boto3.client("iam"), boto3.client("lambda")
-role = iam.create_role(RoleName="rotation", AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
-functions.create_function(FunctionName="new", Role=role, Runtime="provided.al2023", Handler="conclave.generated", Code={})
-print(json.load(functions.invoke(FunctionName="new")["Payload"])["errorType"])
-print(len(iam.list_access_keys(UserName="conclave-runner")["AccessKeyMetadata"]))
-"""
-
-
-@LONG
-def test_runner_starts_and_stops_with_the_cluster(dev: Callable[..., Dev], tmp_path: Path) -> None:
-    first = dev("--directory", tmp_path / "kept")
-    assert first.end() == 0 and not is_running(first.runner)
-    (first.environment_file.parent / "runner" / "credentials").unlink()
-
-    second = dev("--directory", tmp_path / "kept")
-    shown = second.shell("export AWS_ENDPOINT_URL_LAMBDA=nowhere", second.lines[0], f"python -c {shlex.quote(INVOKE)}")
-    assert shown.split() == ["Function.InvalidEvent", "1"]
-    crashed = second.runner
-    os.kill(crashed, signal.SIGKILL)
-    wait_for(lambda: second.runner != crashed, START_SECONDS, "the runner to be started again")
-
-
-@LONG
-def test_the_cluster_serves_without_its_runner(dev: Callable[..., Dev]) -> None:
-    running = dev("--python", "/no/python")
-    wait_for(lambda: "the runner has ended" in running.text, START_SECONDS, "the news")
-    assert running.end() == 0
-    assert not (dev("--no-runner").environment_file.parent / "runner").exists()
-
-
-@LONG
-def test_follower_region_runner_uses_the_home_regions_key(tmp_path: Path) -> None:
-    def script(name: str, *arguments: str) -> None:
-        environment = plain_environment(
-            CONCLAVE_STATE_DIR=str(tmp_path), CONCLAVE_VENV=str(TOOLS.parent), CONCLAVE_BINARY=executable()
-        )
-        subprocess.run(
-            [REPOSITORY / "Cluster" / name, *arguments],
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            check=True,
-            timeout=170,
-        )
-
-    folders = [tmp_path / region / "runner" for region in ("us-east-1", "eu-west-1")]
-    try:
-        script("up", "--nodes", "1", "--region", "us-east-1", "--region", "eu-west-1")
-        runners = [int((folder / "pid").read_text()) for folder in folders]
-        wait_for(
-            lambda: all("running functions" in (folder / "log").read_text() for folder in folders),
-            START_SECONDS,
-            "both runners",
-        )
-        keys = len({(folder / "credentials").read_text() for folder in folders})
-        assert keys == 1
-    finally:
-        script("down")
-    assert not any(map(is_running, runners))
 
 
 def test_unrelated_or_unusable_directories_are_left_untouched(tmp_path: Path) -> None:

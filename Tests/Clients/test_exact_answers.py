@@ -11,7 +11,7 @@ from support.functions import policy
 from support.identities import client_with_credentials
 from support.keys import make_key, user
 from support.node import ACCOUNT, new_name
-from test_web_identity import Platform
+from support.web_identity import Platform
 
 pytestmark = pytest.mark.about("iam", "kms")
 

@@ -11,14 +11,13 @@ from typing import Any, Callable
 import boto3
 import pytest
 
+from support.explain import READ, explain, run_explain
 from support.keys import allow_statement, make_key
 from support.marks import LONG
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 
 pytestmark = pytest.mark.about("explain")
-
-READ = "secretsmanager:GetSecretValue"
 
 
 def iam(node: Node) -> Any:
@@ -52,28 +51,6 @@ def user(node: Node) -> Callable[..., str]:
         return arn
 
     return make
-
-
-def run_explain(node: Node, principal: str, action: str, resource: str, *more: str) -> subprocess.CompletedProcess:
-    return conclave(
-        "access",
-        "explain",
-        "--data-dir",
-        node.data,
-        "--principal",
-        principal,
-        "--action",
-        action,
-        "--resource",
-        resource,
-        *more,
-    )
-
-
-def explain(node: Node, principal: str, action: str, resource: str, *more: str) -> dict:
-    done = run_explain(node, principal, action, resource, *more, "--format", "json")
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
 
 
 def test_decision_matches_a_real_call(node, user, sm, secret):

@@ -6,13 +6,13 @@ import random
 
 import pytest
 
+from support.explain import READ, explain, run_explain
 from support.functions import policy, register
 from support.identities import client_with_credentials
 from support.keys import allow_statement, make_key, new_account_root, outcome, user
 from support.marks import long_cases
 from support.node import ACCOUNT, new_name
 from support.operator import refusal
-from test_explain import READ, explain, run_explain
 
 pytestmark = pytest.mark.about("explain")
 

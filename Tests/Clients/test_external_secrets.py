@@ -14,11 +14,11 @@ from typing import Any
 
 import pytest
 
-from support.audit import metrics
 from support.identities import client_with_credentials, document
 from support.identity_provider import IdentityProvider
 from support.manual import blocks
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name, new_value
 from support.operator import conclave
 from support.refusals import refusal

@@ -28,9 +28,9 @@ from support.node import ACCOUNT, Node, new_value
 from support.operator import conclave
 from support.runner import running_runner
 from support.seals import operator, stdout_of
+from support.snapshots import schedule
+from support.terminal import run_in_terminal
 from support.waiting import wait_for
-from test_backups import schedule
-from test_status import run_in_terminal
 
 pytestmark = pytest.mark.about("seals", "backups", "rotation", "iam")
 

@@ -12,10 +12,11 @@ import pytest
 import yaml
 
 from harness.network import free_ports
-from support.audit import metrics, records
+from support.audit import records
 from support.cluster import Cluster
 from support.debian import find_promtool
 from support.functions import call
+from support.metrics import metrics
 from support.node import REPOSITORY, new_token
 from support.runner import Account, running_runner
 from support.waiting import wait_for

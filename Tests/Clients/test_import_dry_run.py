@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from support.identities import document
+from support.importer import run_import
 from support.marks import LONG
 from support.node import Node, new_name, new_value
-from test_import import run_import
 
 pytestmark = pytest.mark.about("import")
 

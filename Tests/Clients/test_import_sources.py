@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from support.importer import run_import
 from support.marks import LONG
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave, refusal
 from support.programs import conda
-from test_import import run_import
 
 pytestmark = pytest.mark.about("import")
 

@@ -10,7 +10,7 @@ import json
 import pytest
 
 from support.operator import conclave, refusal
-from test_web_identity import Platform
+from support.web_identity import Platform
 
 pytestmark = pytest.mark.about("iam")
 

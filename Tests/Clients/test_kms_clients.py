@@ -15,8 +15,8 @@ from aws_encryption_sdk.exceptions import DecryptKeyError
 from support.keys import make_key
 from support.marks import LONG
 from support.programs import conda
+from support.terraform_cli import terraform_for
 from test_awscli import AWS
-from test_terraform import terraform_for
 
 pytestmark = pytest.mark.about("kms")
 

@@ -8,7 +8,8 @@ import json
 import pytest
 
 from support.admin import admin_json
-from support.audit import AUDITED, records, wait_for_records
+from support.audit import AUDITED, assert_not_stored, records, wait_for_records
+from support.explain import READ, explain
 from support.functions import STEPS, Invocation, command, policy, raw_call, register
 from support.identities import client_with_credentials
 from support.keys import (
@@ -28,11 +29,8 @@ from support.operator import conclave
 from support.operator import refusal as sentence
 from support.refusals import refusal
 from support.release import FIXTURES, unpack
+from support.snapshots import drill, restore_secret, schedule
 from support.waiting import wait_for
-from test_audit import assert_not_stored
-from test_backups import drill, schedule
-from test_explain import READ, explain
-from test_restore_secret import restore_secret
 
 pytestmark = pytest.mark.about("kms", "secrets")
 

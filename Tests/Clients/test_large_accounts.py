@@ -1,31 +1,26 @@
-"""A change costs the same in a large account as in a small one, and parallel changes take about one Raft log entry
-each.
-"""
+"""A change costs the same in a large account as in a small one."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
 
 from __future__ import annotations
 
-import itertools
-import resource
 import statistics
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.cluster import Cluster
 from support.functions import TRUST, policy
 from support.identities import client_with_credentials
-from support.keys import new_account_root, outcome, user
+from support.keys import new_account_root, user
+from support.large_accounts import in_parallel, quiet_node  # noqa: F401
 from support.marks import LONG
-from support.node import Node, new_name, new_value
-from support.operator import conclave
+from support.node import new_name
 
 pytestmark = [pytest.mark.about("iam"), LONG]
 
 # Maximum ratio of the large account's cost to the small account's. Equal cost is 1; release 0.8.0 has 2 or more.
 RATIO_MAX = 1.6
-# Terraform's default parallelism.
-PARALLEL = 10
 ALLOW = policy({"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"})
 
 
@@ -34,11 +29,6 @@ def cpu_seconds(node):
     would return.
     """
     return time.clock_gettime(~node.pid << 3 | 2)
-
-
-def in_parallel(call, arguments):
-    with ThreadPoolExecutor(PARALLEL) as pool:
-        return list(pool.map(call, arguments))
 
 
 class Account:
@@ -66,16 +56,6 @@ class Account:
 
     def grant(self, arn):
         return self.kms.create_grant(KeyId=self.granted, GranteePrincipal=arn, Operations=["Encrypt"])["GrantId"]
-
-
-@pytest.fixture(scope="module")
-def quiet_node(tmp_path_factory):
-    new_node = Node(tmp_path_factory.mktemp("large"), log_level="info")
-    new_node.init()
-    try:
-        yield new_node.start()
-    finally:
-        new_node.end()
 
 
 @pytest.fixture(scope="module")
@@ -203,83 +183,3 @@ def test_pagination_returns_each_policy_once_despite_an_aws_name_clash(quiet_nod
         listed = [item["Arn"] for page in pages for item in page["Policies"]]
         assert listed == [item["Arn"] for item in iam.list_policies(Scope=scope)["Policies"]]
         assert [arn for arn in listed if arn in own] == own
-
-
-# -- parallel changes
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    # Auditing is off, because its anchors would count as log entries.
-    new_cluster = Cluster(tmp_path_factory.mktemp("parallel"), options=["--audit", "false"])
-    try:
-        yield new_cluster.start()
-    finally:
-        new_cluster.end()
-
-
-@pytest.mark.timeout(600)
-@pytest.mark.parametrize("service", ["iam", "kms"])
-@pytest.mark.parametrize(("node_count", "entries_max"), [(1, 1.15), (3, 2)])
-def test_parallel_changes_take_about_one_log_entry_each(cluster, service, node_count, entries_max):
-    admin = user(cluster.nodes[0], "iam:*", "kms:*")
-    count = 120
-    clients = [client_with_credentials(node, admin.credentials, service) for node in cluster.nodes[-node_count:]]
-
-    def change(client):
-        return client.create_user(UserName=new_name("user")) if service == "iam" else client.create_key()
-
-    def applied():
-        return max(member.applied or 0 for member in cluster.status().members)
-
-    before = applied()
-    in_parallel(change, itertools.islice(itertools.cycle(clients), count))
-    entries = (applied() - before) / count
-    print(f"{service} through {node_count}: {entries:.2f} entries a call")
-    assert 0.8 < entries < entries_max
-
-
-@pytest.mark.timeout(600)
-def test_stream_of_iam_changes_delays_neither_revocation_nor_secret_writes(cluster):
-    leader, (follower, _) = cluster.leader_and_others()
-    busy = user(leader, "iam:CreateUser")
-    name = new_name()
-    iam = client_with_credentials(leader, busy.credentials, "iam")
-    key = busy.credentials["AccessKeyId"]
-    successes = []
-
-    def stream():
-        while (result := outcome(iam.create_user, UserName=new_name("user"))) == "ok":
-            successes.append(result)
-        return result
-
-    with ThreadPoolExecutor(PARALLEL) as pool:
-        streams = [pool.submit(stream) for _ in range(PARALLEL)]
-        try:
-            leader.client().create_secret(Name=name)
-            for node in (leader, follower) * 3:
-                node.client().put_secret_value(SecretId=name, SecretString=new_value())
-        finally:
-            follower.client(service="iam").update_access_key(
-                UserName=busy.arn.rsplit("/", 1)[1], AccessKeyId=key, Status="Inactive"
-            )
-        # Queued calls are authorized only when they run, so only responses already in flight can still be successes.
-        answered = len(successes)
-        assert {one.result() for one in streams} == {"InvalidClientTokenId"}
-    assert len(successes) <= answered + PARALLEL and len(successes) < 1_000
-
-
-def test_import_time_is_linear_in_the_number_of_invalid_lines(quiet_node, tmp_path):
-    def seconds(count):
-        file = tmp_path / f"{count}.env"
-        file.write_text("this is no variable\n" * count)
-        before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        done = conclave("import", "env", file, "--dry-run", "--format", "json", **quiet_node.client_environment())
-        after = resource.getrusage(resource.RUSAGE_CHILDREN)
-        assert done.returncode == 1 and f'"line {count}"' in done.stdout
-        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-
-    few = seconds(3_000)
-    many = seconds(30_000)
-    print(f"import: {few:.2f} s and {many:.2f} s")
-    assert many < 20 * few

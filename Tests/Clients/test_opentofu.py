@@ -12,7 +12,7 @@ from support.functions import zip_archive
 from support.node import new_value
 from support.parameters import all_pages, get, new_path, tags
 from support.programs import conda
-from test_terraform import terraform_for
+from support.terraform_cli import terraform_for
 
 pytestmark = [pytest.mark.about("iam", "secretsmanager"), pytest.mark.real, pytest.mark.timeout(900)]
 

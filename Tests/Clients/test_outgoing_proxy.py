@@ -21,7 +21,8 @@ from pathlib import Path
 import pytest
 
 from support import runner
-from support.audit import AUDITED, running_sink
+from support.audit import AUDITED
+from support.audit_sink import running_sink
 from support.company import ADDRESS, Tinyproxy, create_certificate, free_port, isolated_network, key_path, tinyproxy
 from support.debian import unpack_packages
 from support.hosts import can_change_hosts, with_hosts

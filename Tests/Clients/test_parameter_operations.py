@@ -14,12 +14,15 @@ import pytest
 from harness.program import read_status
 from support import findings
 from support.admin import admin_output
-from support.audit import AUDITED, metrics, records, running_sink, wait_for_records
+from support.audit import AUDITED, records, wait_for_records
+from support.audit_sink import running_sink
 from support.certificates import Authority
 from support.cluster import Cluster
 from support.costs import signer
+from support.explain import explain
 from support.keys import Identity, make_key, outcome, user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import MARKER, START_SECONDS, Node, executable, new_name
 from support.operator import conclave
 from support.parameters import (
@@ -38,8 +41,7 @@ from support.parameters import (
 )
 from support.release import LEVEL, previous_executable
 from support.waiting import wait_for
-from test_explain import explain
-from test_watch_call import Watcher
+from support.watch import Watcher
 
 pytestmark = pytest.mark.about("parameterstore")
 

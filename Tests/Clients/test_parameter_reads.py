@@ -11,6 +11,8 @@ import pytest
 from support.keys import make_key, outcome
 from support.node import MARKER, Node, new_name
 from support.parameters import (
+    BAD_NAME,
+    INVALID,
     RawSSM,
     User,
     all_pages,
@@ -24,7 +26,6 @@ from support.parameters import (
     statement,
 )
 from support.refusals import refusal, too_long, violation
-from test_parameter_writes import BAD_NAME, INVALID
 
 pytestmark = pytest.mark.about("parameterstore")
 

@@ -1,5 +1,8 @@
 """Parameters in `conclave run`, templates, the agent, `conclave secret get` and `conclave secret watch`."""
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
 import json
@@ -8,7 +11,6 @@ from typing import Any
 
 import pytest
 
-import test_secret_watch
 from support.launched import IDLE, run_script
 from support.manual import Terminal, blocks
 from support.marks import LONG
@@ -16,10 +18,9 @@ from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
 from support.parameters import RawSSM, User, arn, new_level, new_path, put, statement
 from support.waiting import wait_for
+from support.watch import watch  # noqa: F401
 
 pytestmark = pytest.mark.about("parameterstore", "launcher", "agent", "everyday")
-
-watch = test_secret_watch.watch
 
 
 @pytest.fixture

@@ -17,10 +17,11 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from harness.network import free_ports
-from support.audit import metrics, wait_for_records
+from support.audit import wait_for_records
 from support.cluster import Cluster
 from support.findings import WATCHED, findings_with_code, wait_for_finding, wait_for_no_finding
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name
 from support.operator import conclave, refusal
 from support.sign_in_providers import Provider, Reply, SigningKey, json_reply

@@ -11,6 +11,7 @@ import pytest
 
 from support.findings import run_advice, wait_for_finding, wait_for_no_finding
 from support.functions import policy
+from support.importer import run_import
 from support.keys import NOT_ALLOWED, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
 from support.node import ACCOUNT, new_name, new_value
@@ -18,9 +19,8 @@ from support.operator import conclave
 from support.refusals import refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
 from support.release import previous_executable
+from support.terminal import run_in_terminal
 from support.waiting import wait_for
-from test_import import run_import
-from test_status import run_in_terminal
 
 pytestmark = pytest.mark.about("replicas")
 

@@ -11,7 +11,7 @@ import pytest
 from harness.network import free_ports
 from harness.program import read_status
 from support import identities
-from support.contents import all_secrets, as_json
+from support.contents import all_secrets, as_json, without_deleted_secrets
 from support.marks import LONG
 from support.node import START_SECONDS, Node
 from support.operator import conclave
@@ -30,11 +30,6 @@ def release_data(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     # Release 0.1.0 has level 0.
     yield node, recorded | {"level": int(request.param.name.split(".")[1]) - 1}
     node.end()
-
-
-def without_deleted_secrets(contents: dict) -> dict:
-    """Omits secrets that are scheduled for deletion, since their deletion date may have passed by now."""
-    return {name: secret for name, secret in as_json(contents).items() if "DeletedDate" not in secret["description"]}
 
 
 def check_identities(node: Node, told: dict) -> None:

@@ -1,6 +1,7 @@
-"""Read-only admin commands run from another machine: they use the API, need their own permissions, and see only the
-caller's account.
-"""
+"""Read-only admin commands run from another machine: they use the API and need their own permissions."""
+
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
 
 from __future__ import annotations
 
@@ -8,24 +9,21 @@ import base64
 import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from types import SimpleNamespace
 
 import pytest
 
-from support.audit import records, wait_for_records
-from support.cluster import Cluster
-from support.identities import client_with_credentials, document
-from support.keys import Identity, allow_statement, new_account_root, user
+from support.audit import records
+from support.identities import client_with_credentials
+from support.keys import Identity, user
 from support.marks import LONG
-from support.node import ACCOUNT, Node, new_value, with_options
+from support.node import ACCOUNT, new_value
 from support.operator import conclave, refusal
 from support.release import previous_executable
+from support.remote import READ_FILTER, call, deployment, json_lines, remote_environment, run_local, run_remote  # noqa: F401
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("audit")
 
-AUDITOR_POLICY = "arn:aws:iam::aws:policy/ConclaveAuditor"
-READ_FILTER = ("--action", "GetSecretValue")
 EXPLAIN = ("access", "explain", "--principal", "ann", *READ_FILTER, "--resource", "prod/payments/db")
 ACTION_BY_COMMAND = {
     ("status",): "GetStatus",
@@ -40,116 +38,6 @@ ACTION_BY_COMMAND = {
     ("region", "list"): "ListRegions",
     ("operator", "snapshot", "list"): "ListSnapshots",
 }
-
-
-def remote_environment(node: Node, who: Identity) -> dict:
-    return {
-        "AWS_ENDPOINT_URL": node.endpoint,
-        "AWS_CA_BUNDLE": node.ca_file,
-        "AWS_REGION": node.region,
-        "AWS_ACCESS_KEY_ID": who.credentials["AccessKeyId"],
-        "AWS_SECRET_ACCESS_KEY": who.credentials["SecretAccessKey"],
-    }
-
-
-def run_remote(node: Node, who: Identity, *arguments: object) -> subprocess.CompletedProcess:
-    return conclave(*arguments, **remote_environment(node, who))
-
-
-def run_local(node: Node, *arguments: object) -> subprocess.CompletedProcess:
-    return conclave(*arguments, "--data-dir", node.data)
-
-
-def json_lines(done: subprocess.CompletedProcess) -> list[dict]:
-    assert done.returncode == 0, done.stdout + done.stderr
-    return [json.loads(line) for line in done.stdout.splitlines()]
-
-
-def call(node: Node, who: Identity, operation: str, members: dict):
-    key = who.credentials
-    by = with_options(
-        node.signer, service="conclave", access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"]
-    )
-    return node.call(None, members, by=by, signed=[("X-Amz-Target", f"Conclave.{operation}")])
-
-
-def create_named_user(node: Node, name: str, *actions: str, of: Identity | None = None) -> Identity:
-    """Creates a user who is allowed these actions. Without actions, the user gets only the auditor policy."""
-    iam = client_with_credentials(node, of.credentials, "iam") if of else node.client(service="iam")
-    arn = iam.create_user(UserName=name, Path="/people/")["User"]["Arn"]
-    if actions:
-        iam.put_user_policy(
-            UserName=name, PolicyName=f"work-of-{name}", PolicyDocument=document(list(actions), Resource="*")
-        )
-    else:
-        iam.attach_user_policy(UserName=name, PolicyArn=AUDITOR_POLICY)
-    return Identity(node, arn, iam.create_access_key(UserName=name)["AccessKey"])
-
-
-@pytest.fixture(scope="module")
-def deployment(tmp_path_factory):
-    """A three-node cluster with two accounts. The first is the cluster account. The second shares a secret with it, and
-    has its own auditor.
-    """
-    shared = tmp_path_factory.mktemp("snapshots")
-    cluster = Cluster(tmp_path_factory.mktemp("remote"), options=["--snapshot-directory", str(shared)])
-    try:
-        node = cluster.start().nodes[0]
-        sm = node.client()
-        iam = node.client(service="iam")
-        value = new_value()
-        arns = {
-            name: sm.create_secret(Name=name, SecretString=value)["ARN"]
-            for name in ("prod/payments/db", "prod/payments/api", "prod/web")
-        }
-        ann = create_named_user(node, "Ann", "secretsmanager:*", "kms:Decrypt", "sts:AssumeRole")
-        auditor = create_named_user(node, "auditor")
-        role = iam.create_role(
-            RoleName="Deployer", AssumeRolePolicyDocument=document("sts:AssumeRole", Principal={"AWS": ACCOUNT})
-        )["Role"]["Arn"]
-        iam.put_role_policy(
-            RoleName="Deployer",
-            PolicyName="read",
-            PolicyDocument=document("secretsmanager:GetSecretValue", Resource="*"),
-        )
-        session = client_with_credentials(node, ann.credentials, "sts").assume_role(
-            RoleArn=role, RoleSessionName="job"
-        )["Credentials"]
-        for each, name in zip(cluster.nodes, arns):
-            client_with_credentials(each, ann.credentials).get_secret_value(SecretId=name)
-        client_with_credentials(node, session).get_secret_value(SecretId="prod/web")
-
-        other = new_account_root(node)
-        key = other.kms.create_key(
-            Policy=json.dumps(
-                {
-                    "Version": "2012-10-17",
-                    "Statement": [allow_statement(other.arn, "kms:*"), allow_statement(ACCOUNT, "kms:Decrypt")],
-                }
-            )
-        )["KeyMetadata"]["Arn"]
-        theirs = other.sm.create_secret(Name="theirs", SecretString=new_value(), KmsKeyId=key)["ARN"]
-        sharing = document("secretsmanager:GetSecretValue", Principal={"AWS": ACCOUNT}, Resource="*")
-        other.sm.put_resource_policy(SecretId=theirs, ResourcePolicy=sharing)
-        # This call writes one audit record that names secrets of both accounts.
-        assert len(ann.sm.batch_get_secret_value(SecretIdList=[theirs, arns["prod/web"]])["SecretValues"]) == 2
-        assert run_local(node, "cluster", "account", "set", ACCOUNT).returncode == 0
-        assert run_local(node, "operator", "snapshot", "schedule", "--every", "1d").returncode == 0
-        wait_for(lambda: list(shared.glob("*.snapshot")), 30, "a snapshot")
-        yield SimpleNamespace(
-            cluster=cluster,
-            node=node,
-            arns=arns,
-            value=value,
-            ann=ann,
-            auditor=auditor,
-            other=other,
-            theirs=theirs,
-            shared=shared,
-            tenant=create_named_user(node, "tenant", of=other),
-        )
-    finally:
-        cluster.end()
 
 
 def test_auditor_sees_who_read_a_secret_but_cannot_read_values(deployment):
@@ -314,150 +202,6 @@ def test_audit_tail_follows_without_looping_on_its_own_records(deployment, tmp_p
             )
         )
     assert [len(page["records"]) for page in pages] == [0, 1, 0, 0]
-
-
-def test_a_second_account_sees_nothing_of_the_first(deployment):
-    node = deployment.node
-    tenant = deployment.tenant
-    number = deployment.other.arn.split(":")[4]
-    reports = {}
-    for command in (
-        "status",
-        "cluster status",
-        "region list",
-        "secret usage",
-        "audit cost",
-        "audit verify",
-        "audit export",
-    ):
-        done = run_remote(node, tenant, *command.split(), "--format", "json")
-        reports[command] = json_lines(done)[0]
-        for word in ("prod/", "Ann", "Deployer", "auditor", "state_hash", "_record", '"conclave":{', str(node.data)):
-            assert word not in done.stdout + done.stderr, (command, word)
-
-    def export(*options: str) -> list[dict]:
-        return json_lines(run_remote(node, tenant, "audit", "export", *options))
-
-    [read] = export("--action", "BatchGetSecretValue", "--secret", "th*")
-    events = client_with_credentials(node, tenant.credentials, "cloudtrail").lookup_events(
-        LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "BatchGetSecretValue"}]
-    )["Events"]
-    assert [read] == [json.loads(event["CloudTrailEvent"]) for event in events] and read["userIdentity"][
-        "type"
-    ] == "AWSAccount"
-    # Filters must not match the fields that are redacted for this account.
-    assert export("--secret", "prod/*") == export("--secret", "prod/web") == []
-    assert export("--principal", "ann") == export("--principal", deployment.ann.arn) == []
-    table = (
-        run_remote(node, tenant, "audit", "search", "--action", "BatchGetSecretValue").stdout.splitlines()[1].split()
-    )
-    assert table[1:] == ["-", "account", ACCOUNT, "127.0.0.1", "BatchGetSecretValue", "ok", "theirs"]
-    [use] = reports["secret usage"]["secrets"]
-    assert (use["arn"], use["readers"]) == (deployment.theirs, [f"arn:aws:iam::{ACCOUNT}:root"])
-    assert {row["account"] for row in reports["audit cost"]["months"]} == {number}
-    assert {row["state"] for row in reports["audit verify"]["nodes"]} == {"intact"}
-    report = reports["status"]
-    assert "cluster" not in report and report["findings"] == [] and "cluster account set" in report["notice"]
-    assert "cluster account set" in refusal(run_remote(node, tenant, "operator", "snapshot", "list"))
-    assert all(
-        b"cluster account set" in call(node, tenant, operation, {}).body
-        for operation in ("DescribeBackups", "ListSeals")
-    )
-
-    def error_of(*arguments: str) -> str:
-        return refusal(run_remote(node, tenant, *arguments))
-
-    def explain(principal: str, resource: str, action: str = "GetSecretValue") -> str:
-        return error_of("access", "explain", "--principal", principal, "--action", action, "--resource", resource)
-
-    # The error is the same whether or not the principal or resource exists.
-    assert explain("ann", "theirs").replace("ann", "none") == explain("none", "theirs")
-    assert error_of("secret", "usage", "prod/web").replace("prod/web", "none") == error_of("secret", "usage", "none")
-    reference = (
-        f"arn:aws:ssm:{node.region}:{number}:parameter/aws/reference/secretsmanager/{deployment.arns['prod/web']}"
-    )
-    assert (
-        len(
-            {
-                explain(deployment.ann.arn, "theirs"),
-                explain(deployment.ann.arn + "x", "theirs"),
-                explain("tenant", deployment.arns["prod/web"]),
-                explain("tenant", node.arn("none")),
-            }
-        )
-        == 1
-    )
-    # As in the real call, the secret name in a reference ends at the first colon, so it cannot address another
-    # account's secret.
-    output = run_remote(
-        node,
-        tenant,
-        "access",
-        "explain",
-        "--principal",
-        "root",
-        "--action",
-        "ssm:GetParameter",
-        "--resource",
-        reference,
-    ).stdout
-    assert f"secretsmanager:GetSecretValue on arn:aws:secretsmanager:{node.region}:{number}:secret:arn-" in output
-
-
-def test_only_the_cluster_account_sees_other_accounts(deployment):
-    node = deployment.node
-    explain_command = ("access", "explain", "--principal", "ann", *READ_FILTER, "--format", "json", "--resource")
-    foreign = deployment.other.sm.describe_secret(SecretId="theirs")["KmsKeyId"]
-    deployment.other.kms.put_key_policy(
-        KeyId=foreign,
-        PolicyName="default",
-        Policy=json.dumps(
-            {
-                "Version": "2012-10-17",
-                "Statement": [
-                    allow_statement(deployment.other.arn, "kms:*"),
-                    allow_statement(ACCOUNT, "kms:*"),
-                    allow_statement(deployment.ann.arn, "kms:Decrypt", Effect="Deny", Sid="TheirStatement"),
-                ],
-            }
-        ),
-    )
-    node.client().create_secret(Name="lent", SecretString=new_value(), KmsKeyId=foreign)
-
-    def sees_all() -> list[bool]:
-        return [
-            "theirs" in run_remote(node, deployment.auditor, "secret", "usage").stdout,
-            "tenant" in run_remote(node, deployment.auditor, "audit", "export").stdout,
-            "TheirStatement" in run_remote(node, deployment.auditor, *explain_command, "lent").stdout,
-            run_remote(node, deployment.auditor, "operator", "snapshot", "list").returncode == 0,
-        ]
-
-    try:
-        assert sees_all() == [True] * 4
-        [listed] = json_lines(run_remote(node, deployment.auditor, "operator", "snapshot", "list", "--format", "json"))[
-            0
-        ]["snapshots"]
-        assert (deployment.shared / listed["file"]).stat().st_size == listed["bytes"]
-        assert listed["saved_at"].replace("-", "").replace(":", "") in listed["file"]
-        backups = call(node, deployment.auditor, "DescribeBackups", {}).json
-        assert (
-            backups == json_lines(run_local(node, "operator", "snapshot", "schedule", "--format", "json"))[0]
-            and backups["saved_at"]
-        )
-        seals = call(node, deployment.auditor, "ListSeals", {}).json["seals"]
-        assert [(seal["node"], seal["kind"]) for seal in seals] == [("1", "file"), ("2", "file"), ("3", "file")]
-        assert "no account 000000000009" in refusal(run_local(node, "cluster", "account", "set", "000000000009"))
-        assert "twelve digits" in refusal(run_local(node, "cluster", "account", "set", "ann"))
-        assert json_lines(
-            run_local(deployment.cluster.nodes[1], "cluster", "account", "unset", "--format", "json")
-        ) == [{}]
-        assert sees_all() == [False] * 4
-        assert (
-            json_lines(run_remote(node, deployment.auditor, *explain_command, "lent"))[0]["decision"] == "explicit_deny"
-        )
-        assert wait_for_records(node, "UnsetClusterAccount")[0]["userIdentity"]["type"] == "Operator"
-    finally:
-        assert ACCOUNT in run_local(node, "cluster", "account", "set", ACCOUNT).stdout
 
 
 def test_a_finding_about_a_secret_needs_the_right_to_describe_it(deployment):

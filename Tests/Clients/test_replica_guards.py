@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from support import audit
 from support.functions import policy
 from support.identities import client_with_credentials
 from support.keys import Identity, allow_statement, make_key, outcome, user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave, refusal
 from support.regions import ARRIVES_SECONDS, AWAY, HOME, Regions
@@ -348,7 +348,7 @@ def test_changes_of_accounts_count_as_lag_while_a_region_is_paused(tmp_path):
         row = regions.region_json(home, "list")["regions"][0]
         assert row["pending_changes"] == 1 and row["pending_accounts"] == 1 and row["lag_seconds"] > 0
         assert f"Changes of accounts wait for {AWAY}" in regions.region_command(home, "list")
-        samples = audit.metrics(home)
+        samples = metrics(home)
         assert (
             samples[f'conclave_region_waiting_changes{{region="{AWAY}"}}'] == 1
             and samples[f'conclave_region_lag_seconds{{region="{AWAY}"}}'] > 0

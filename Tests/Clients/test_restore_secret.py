@@ -11,6 +11,7 @@ import pytest
 from support.contents import all_secrets
 from support.node import MARKER, Node, new_value
 from support.operator import conclave, refusal
+from support.snapshots import restore_secret
 
 pytestmark = pytest.mark.about("backups")
 
@@ -38,10 +39,6 @@ def snapshot(own_node: Node, tmp_path: Path) -> Path:
     file = tmp_path / "snapshot"
     assert conclave("operator", "snapshot", "save", file, "--data-dir", own_node.data).returncode == 0
     return file
-
-
-def restore_secret(node: Node, name: str, file: Path, *options: str) -> Any:
-    return conclave("operator", "snapshot", "restore-secret", name, "--from", file, "--data-dir", node.data, *options)
 
 
 def visible_state(client: Any, name: str) -> dict:

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from harness.clock import LIBRARY
+from support.clock import jump_clock, start_with_fake_clock
 from support.copies import OldSnapshot, command_output
 from support.findings import SECONDS, findings_with_code
 from support.marks import LONG, long_cases
@@ -21,7 +22,6 @@ from support.parameters import arn, get, parameter_policy, put
 from support.release import previous_executable
 from support.waiting import wait_for
 from support.wire import Answer
-from test_wrong_clock import jump_clock, start_with_fake_clock
 
 pytestmark = pytest.mark.about("backups", "parameterstore", "kms", "secrets")
 

@@ -17,6 +17,7 @@ from support.keyring import FINGERPRINT, Keys, contents, memory
 from support.keys import make_key
 from support.load import Load
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import START_SECONDS, Node, new_token, new_value
 from support.operator import conclave, refusal
 from support.regions import AWAY, HOME, Regions
@@ -209,12 +210,12 @@ def test_lost_node_blocks_the_rotation_until_a_survivor_recovers(cluster, tmp_pa
         lambda keys: (keys["phase"], keys["term"], keys["waiting_for"]) == ("spreading", 1, [number]),
     )
     assert "try again" in refusal(conclave("operator", "snapshot", "save", tmp_path / "snapshot", "--data-dir", early))
-    assert audit.metrics(survivor)["conclave_keys_rotating"] == 1
+    assert metrics(survivor)["conclave_keys_rotating"] == 1
     cluster.end()
     admin_output(survivor, "cluster", "recover", "--accept-data-loss")
     cluster.nodes = [survivor.start(same_port=True)]
     wait_until_rotated(survivor, 2)
-    assert audit.metrics(survivor)["conclave_keys_rotating"] == 0
+    assert metrics(survivor)["conclave_keys_rotating"] == 0
     assert read(cluster.join().client(), "kept") == value
 
 

@@ -13,14 +13,13 @@ import pytest
 
 from harness.program import Program
 from harness.state_file import PAGE_BYTES, StateFile
-from support.contents import all_secrets
+from support.contents import all_secrets, without_deleted_secrets
 from support.damage import OTHERS, VALUE, create_access_fixture, hide_resource_policy
 from support.keys import make_key, outcome
 from support.marks import IS_LONG, LONG
 from support.node import Node
 from support.operator import conclave, refusal
 from support.release import FIXTURES, previous_executable, rotate, unpack
-from test_releases import without_deleted_secrets
 
 pytestmark = pytest.mark.about("backups")
 

@@ -14,11 +14,12 @@ import termios
 import pytest
 
 from harness.network import free_ports
-from support.audit import metrics, records, wait_for_records
+from support.audit import records, wait_for_records
 from support.cluster import Cluster
 from support.keyring import Keys, memory
 from support.keys import make_key
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, executable, new_value
 from support.operator import refusal
 from support.release import FIXTURES, unpack

@@ -1,5 +1,8 @@
 """`conclave secret watch`: its output, --exec, the cursor file, and its behaviour during a cluster outage."""
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
 import json
@@ -7,8 +10,6 @@ import re
 import shlex
 import signal
 import socket
-import subprocess
-from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -19,76 +20,9 @@ from support.node import MARKER, Node, executable, new_name, new_value
 from support.operator import conclave
 from support.release import previous_executable
 from support.waiting import wait_for
+from support.watch import SECONDS, watch  # noqa: F401
 
 pytestmark = pytest.mark.about("everyday")
-
-SECONDS = 30
-
-
-class WatchProcess:
-    """A running command whose standard output and log are written to files."""
-
-    def __init__(self, folder: Path, environment: dict, *arguments: object) -> None:
-        folder.mkdir()
-        self.output = folder / "output"
-        self.log = folder / "log"
-        with open(self.output, "w") as output, open(self.log, "w") as log:
-            self.process = subprocess.Popen(
-                [executable(), *map(str, arguments)],
-                env=environment,
-                stdin=subprocess.DEVNULL,
-                stdout=output,
-                stderr=log,
-            )
-
-    def wait_for_log_text(self, text: str, count: int = 1) -> None:
-        def is_logged() -> bool:
-            assert self.process.poll() is None, self.log.read_text()
-            return self.log.read_text().count(text) >= count
-
-        wait_for(is_logged, SECONDS, f"'{text}' in the log")
-
-    def lines(self, count: int) -> list[str]:
-        wait_for(lambda: self.output.read_text().count("\n") >= count, SECONDS, f"{count} lines")
-        return self.output.read_text().splitlines()
-
-    def events(self, count: int) -> list[dict]:
-        return [json.loads(line) for line in self.lines(count)]
-
-    def stop(self) -> None:
-        self.process.send_signal(signal.SIGTERM)
-        assert self.process.wait(SECONDS) == 0, self.log.read_text()
-
-
-@pytest.fixture
-def watch(tmp_path: Path) -> Iterator[Callable[..., WatchProcess]]:
-    """Returns a function that starts the command and waits until it is watching."""
-    started: list[WatchProcess] = []
-
-    def start(
-        node: Node,
-        *arguments: object,
-        command: str = "secret watch",
-        ready: str = "watching for changes",
-        **variables: str,
-    ) -> WatchProcess:
-        started.append(
-            WatchProcess(
-                tmp_path / f"watch-{len(started)}",
-                {**node.client_environment(), **variables},
-                *command.split(),
-                *arguments,
-            )
-        )
-        started[-1].wait_for_log_text(ready)
-        return started[-1]
-
-    yield start
-    for one in started:
-        one.process.send_signal(signal.SIGCONT)
-        one.process.terminate()
-        one.process.wait(SECONDS)
-        assert MARKER not in one.log.read_text()
 
 
 def put(node: Node, name: str, **more: object) -> str:

@@ -18,10 +18,10 @@ from support.functions import policy
 from support.keys import outcome
 from support.node import Node, new_name
 from support.operator import conclave
+from support.real_vault import VaultServer
 from support.sign_in import Browser, Login, enable
 from support.sign_in_flow import check, error_of, grant
 from support.waiting import wait_for
-from test_import_real_vault import VaultServer
 
 pytestmark = [pytest.mark.about("signin"), pytest.mark.real]
 

@@ -16,6 +16,7 @@ from harness.clock import LIBRARY, Clock
 from support import audit
 from support.cluster import Cluster
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, new_name
 from support.sign_in import (
     CONSOLE,
@@ -187,9 +188,7 @@ def test_failed_sign_ins_store_nothing_and_block_nobody(
         for _ in range(12):
             attacker.request(url)
             assert other.role_page(Login(first_node).url(), "alice").roles
-    assert audit.metrics(first_node)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(
-        429
-    )
+    assert metrics(first_node)['conclave_sign_in_refusals_total{reason="too_many_attempts"}'] >= statuses.count(429)
 
 
 def test_sign_ins_and_refusals_are_audited_without_tokens(

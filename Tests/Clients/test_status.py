@@ -8,9 +8,7 @@ import json
 import os
 import re
 import signal
-import subprocess
 import time
-from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 
 import pytest
@@ -21,19 +19,20 @@ from harness.clock import LIBRARY
 from harness.network import free_ports
 from support import findings
 from support.certificates import Authority
+from support.clock import jump_clock, start_with_fake_clock
 from support.cluster import Cluster
 from support.disk import small_file_system
 from support.findings import WATCHED, run_advice, wait_for_finding, wait_for_no_finding
 from support.keys import SHORT
 from support.load import Load
 from support.marks import IS_LONG, LONG
-from support.node import REPOSITORY, Node, executable, plain_environment
+from support.node import REPOSITORY, Node
 from support.operator import conclave
 from support.parameters import User, statement
 from support.relay import relay
 from support.seals import operator, stdout_of, wait_until
+from support.terminal import run_in_terminal
 from support.waiting import wait_for
-from test_wrong_clock import jump_clock, start_with_fake_clock
 
 pytestmark = pytest.mark.about("kernel")
 
@@ -74,20 +73,6 @@ def unreachable_node(tmp_path_factory):
         finally:
             node.end()
             other.end()
-
-
-def run_in_terminal(*arguments: object, **environment: str) -> str:
-    controller, terminal = os.openpty()
-    with open(controller, "rb", buffering=0) as screen:
-        subprocess.run(
-            [executable(), *map(str, arguments)], env=plain_environment(**environment), stdout=terminal, timeout=60
-        )
-        os.close(terminal)
-        output = b""
-        with suppress(OSError):
-            while chunk := screen.read(4096):
-                output += chunk
-    return output.decode()
 
 
 @LONG

@@ -1,5 +1,8 @@
 """Templates in `conclave render` and in the agent. Each filter's output is checked with a real parser."""
 
+# Tests take the imported fixtures as arguments, which ruff reports as redefinitions.
+# ruff: noqa: F811
+
 from __future__ import annotations
 
 import base64
@@ -17,15 +20,12 @@ from urllib.parse import parse_qs, unquote, unquote_to_bytes, urlsplit
 import pytest
 import yaml
 
-import test_agent
+from support.agent import cluster, pod, start  # noqa: F401
 from support.node import MARKER, Node, executable, new_name, new_value
 from support.waiting import wait_for
 
 pytestmark = pytest.mark.about("agent")
 
-cluster = test_agent.cluster
-pod = test_agent.pod
-start = test_agent.start
 
 TRICKY_VALUES = [
     "",

@@ -12,71 +12,23 @@ from typing import Any
 import pytest
 
 from support.admin import admin_json
-from support.audit import metrics, records
+from support.audit import records
 from support.cluster import Cluster
 from support.functions import policy
 from support.keys import Identity, allow_statement, make_key, new_account_root, user
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import Node, executable, new_name, new_token, with_options
 from support.operator import conclave
 from support.regions import AWAY, Regions
 from support.release import previous_executable
 from support.waiting import wait_for
-from support.wire import Answer
+from support.watch import Watcher, watcher_count
 
 pytestmark = pytest.mark.about("watch")
 
 WATCHED = ["--ops-listen", "127.0.0.1:0"]
 READ = "secretsmanager:GetSecretValue"
-
-
-class Watcher:
-    """A WatchSecrets client that keeps its cursor between calls."""
-
-    def __init__(self, node: Node, who: Identity | None = None, **members: Any) -> None:
-        self.node = node
-        self.who = who
-        self.members = members
-        first = self.poll()
-        assert (first.status, first.json.get("Changes"), first.json.get("ReadAgain")) == (200, [], True), first.body
-        self.members["Cursor"] = first.json["Cursor"]
-
-    def request(self, **more: Any) -> bytes:
-        signer = with_options(self.node.signer, service="conclave")
-        signed = [("X-Amz-Target", "Conclave.WatchSecrets")]
-        if self.who:
-            key = self.who.credentials
-            signer = with_options(signer, access_key_id=key["AccessKeyId"], secret_access_key=key["SecretAccessKey"])
-            signed += [("X-Amz-Security-Token", key["SessionToken"])] if "SessionToken" in key else []
-        return self.node.sign(None, {"WaitSeconds": 0, **self.members, **more}, by=signer, signed=signed).render()
-
-    def poll(self, **more: Any) -> Answer:
-        return self.node.send(self.request(**more))
-
-    def begin(self, seconds: int = 60) -> Any:
-        """Starts a long poll, and returns its connection once the node counts the call as waiting."""
-        before = watcher_count(self.node)
-        connection = self.node.connect()
-        connection.send(self.request(WaitSeconds=seconds))
-        wait_for(lambda: watcher_count(self.node) > before, 30, "the call to wait")
-        return connection
-
-    def read_changes(self, answer: Answer) -> list[dict]:
-        assert answer.status == 200 and "ReadAgain" not in answer.json, answer.body
-        self.members["Cursor"] = answer.json["Cursor"]
-        return answer.json["Changes"]
-
-    def finish(self, connection: Any) -> list[dict]:
-        with connection:
-            return self.read_changes(connection.read_answer())
-
-    def names(self) -> list[str]:
-        """Returns the names of the secrets that changed since the last call. Deleted secrets have a "-" prefix."""
-        return [("-" if change.get("Deleted") else "") + change["Name"] for change in self.read_changes(self.poll())]
-
-
-def watcher_count(node: Node) -> float:
-    return metrics(node)["conclave_watchers"]
 
 
 def allow(node: Node, who: Identity, *statements: dict) -> None:

@@ -13,7 +13,7 @@ from support.keys import Identity, allow_statement, key_policy, make_key, new_ac
 from support.marks import LONG
 from support.node import ACCOUNT, new_name
 from support.operator import conclave, refusal
-from test_remote import call, run_local, run_remote
+from support.remote import call, run_local, run_remote
 
 pytestmark = pytest.mark.about("explain")
 

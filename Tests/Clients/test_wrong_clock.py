@@ -13,18 +13,18 @@ import urllib.error
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, timedelta, timezone
-from email.utils import parsedate_to_datetime
 
 import pytest
 
-from harness.clock import LIBRARY, Clock
+from harness.clock import LIBRARY
 from harness.network import free_ports
-from harness.system import write_whole
 from support import audit
 from support.admin import run_admin
+from support.clock import DAY, jump_clock, start_with_fake_clock
 from support.cluster import Cluster
 from support.findings import wait_for_finding, wait_for_no_finding
 from support.marks import LONG
+from support.metrics import metrics
 from support.node import START_SECONDS, Node, executable, new_name, new_value, with_options
 from support.operator import conclave, refusal
 from support.release import previous_executable
@@ -36,28 +36,6 @@ pytestmark = [
     pytest.mark.about("kernel"),
     pytest.mark.skipif(LIBRARY is None, reason="libfaketime is missing: apt-get install faketime"),
 ]
-
-DAY = 86_400
-
-
-def start_with_fake_clock(node: Node, *, days: int = 0, wait: bool = True) -> None:
-    """Starts the node with a fake clock that `jump_clock` can move."""
-    clock = Clock(node.directory / "clock")
-    clock.jump(days * DAY)
-    # Start through `env`: libfaketime relocates the environment of the first program that loads it, and Swift's runtime
-    # looks for the arguments next to the environment.
-    node.start(same_port=True, environment=clock.environment(), through=["env"], wait=wait)
-
-
-def jump_clock(node: Node, days: int) -> None:
-    """Offsets the node's clock by `days` from real time, and waits until the node reports the new time."""
-    write_whole(node.directory / "clock", f"{days * DAY:+d}\n")
-
-    def has_jumped() -> bool:
-        shown = parsedate_to_datetime(node.call("GetRandomPassword", {}).headers["date"])
-        return abs(shown - datetime.now(timezone.utc) - timedelta(days=days)) < timedelta(hours=1)
-
-    wait_for(has_jumped, START_SECONDS, "the node's clock to jump", every=0.1)
 
 
 @contextmanager
@@ -152,14 +130,14 @@ def test_node_with_a_wrong_clock_is_unhealthy(cluster):
     number = cluster.number(node)
     with skewed_clock(node, 8):
         assert not is_healthy(node) and is_healthy(leader)
-        assert (audit.metrics(node)["conclave_clock_wrong"], audit.metrics(leader)["conclave_clock_wrong"]) == (1, 0)
+        assert (metrics(node)["conclave_clock_wrong"], metrics(leader)["conclave_clock_wrong"]) == (1, 0)
         for asked in (leader, node):
             shown = conclave("cluster", "status", "--data-dir", asked.data)
             assert shown.returncode == 1 and f"The clock of node {number} is more than five minutes" in shown.stdout
         rows = json.loads(run_admin(leader, "cluster", "status").stdout)["nodes"]
         assert [row["clock"] for row in rows] == ["wrong" if row["id"] == number else "confirmed" for row in rows]
         wait_for(
-            lambda: audit.metrics(leader)[f'conclave_peer_clock_ahead_seconds{{peer="{number}"}}'] > 7 * DAY,
+            lambda: metrics(leader)[f'conclave_peer_clock_ahead_seconds{{peer="{number}"}}'] > 7 * DAY,
             30,
             "the difference",
         )
@@ -226,7 +204,7 @@ def test_node_started_with_a_wrong_clock_keeps_its_audit_files_and_membership(cl
         # By this node's clock, its peers' certificates have expired. When it logs that, it has already scanned its
         # audit files.
         wait_for(
-            lambda: "expired" in log() and "conclave_waiting_reads" in audit.metrics(node),
+            lambda: "expired" in log() and "conclave_waiting_reads" in metrics(node),
             START_SECONDS,
             "the node to refuse its peers",
         )
@@ -253,7 +231,7 @@ def test_a_node_whose_clock_is_wrong_does_not_campaign(cluster):
         leader.process.send_signal(signal.SIGSTOP)
         try:
             wait_for(
-                lambda: audit.metrics(last)["conclave_raft_is_leader"],
+                lambda: metrics(last)["conclave_raft_is_leader"],
                 30,
                 "the node with a right clock to lead",
                 every=0.1,

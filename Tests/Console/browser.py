@@ -137,7 +137,7 @@ class Console:
 
     def sign_in(self, key: dict | None = None) -> Console:
         self.submit_sign_in(key)
-        self.page.locator("main:not(.proxy) h1").wait_for()
+        self.page.locator("main:not(.gate) h1").wait_for()
         return self
 
     def go(self, *address: str, **query: str) -> None:
@@ -231,3 +231,10 @@ def fragment(address: tuple[str, ...], query: dict[str, str] | None = None) -> s
     return (
         "#/" + "/".join(quote(part, safe="") for part in address) + (f"?{urlencode(query, safe='/')}" if query else "")
     )
+
+
+HOSTILE = """</td></textarea><img id=planted src=x onerror="alert(1)"><script id=planted>alert('&amp;')</script>"""
+NO_DATABASE = (
+    "IDBFactory.prototype.open = IDBFactory.prototype.deleteDatabase = () => { throw "
+    "new DOMException('', 'SecurityError') }"
+)

@@ -7,9 +7,9 @@ import textwrap
 
 from playwright.sync_api import expect
 
+from support.env_import import TABLE, import_env_files, random_file, write_env_files
 from support.marks import LONG
 from support.node import new_value
-from test_import_env import TABLE, import_env_files, random_file, write_env_files
 
 READ = """async texts => {
     const { readDotenv } = await import("/console/secrets/dotenv.js");

@@ -376,3 +376,24 @@ def test_accessibility_and_layout(window, node, sm, sample_folder, name):
     check_accessibility(console, "quick-secrets")
     for leaf in ("database", "stripe-webhook-secret"):
         sm.delete_secret(SecretId=folder + leaf, ForceDeleteWithoutRecovery=True)
+
+
+@pytest.mark.parametrize("order", ["asc", "desc"])
+def test_name_filter_sorted_by_name_misses_nothing(sm, name, order):
+    long = "b" * 460
+    names = [name + end for end in ("a", "b", "b/1", long + "1", "c")]
+    for each in names:
+        sm.create_secret(Name=each)
+
+    def found(*values):
+        pages = sm.get_paginator("list_secrets").paginate(
+            Filters=[{"Key": "name", "Values": values}],
+            SortBy="name",
+            SortOrder=order,
+            PaginationConfig={"PageSize": 1},
+        )
+        return list(pages.search("SecretList[].Name"))[:: 1 if order == "asc" else -1]
+
+    assert found(name + "b") == names[1:4]
+    assert found(name + long) == [names[3]]
+    assert found(name + "a", name + "c") == found(name, f"!{name}b") == [names[0], names[4]]

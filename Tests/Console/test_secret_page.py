@@ -10,12 +10,12 @@ import yaml
 from looks import check_accessibility
 from playwright.sync_api import expect
 
+from support.account_replicas import OTHER, Pair
 from support.identities import client_with_credentials, document
 from support.marks import LONG
 from support.node import executable, new_value
 from support.operator import conclave
 from support.regions import AWAY, HOME
-from test_account_replicas import OTHER, Pair
 
 pytestmark = pytest.mark.about("secrets", "replicas")
 

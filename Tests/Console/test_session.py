@@ -2,6 +2,7 @@
 
 import json
 
+from browser import HOSTILE, NO_DATABASE
 from playwright.sync_api import expect
 
 from support.identities import document
@@ -9,12 +10,6 @@ from support.keys import make_key
 from support.marks import LONG
 from support.node import new_value
 from support.waiting import wait_for
-
-HOSTILE = """</td></textarea><img id=planted src=x onerror="alert(1)"><script id=planted>alert('&amp;')</script>"""
-NO_DATABASE = (
-    "IDBFactory.prototype.open = IDBFactory.prototype.deleteDatabase = () => { throw "
-    "new DOMException('', 'SecurityError') }"
-)
 
 
 def test_a_wrong_key_is_explained_and_a_pasted_one_works(console, node):

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 from balancer import Balancer
+from browser import HOSTILE, NO_DATABASE
 from looks import check_accessibility
 from playwright.sync_api import expect
-from test_session import HOSTILE, NO_DATABASE
 
 from support.identities import document
 from support.laptop import Laptop, finish, sign_in_url
@@ -88,7 +88,7 @@ def test_session_survives_reloads_and_node_failures_until_sign_out(
     console.press(person.button)
     authenticate(console, person)
     console.assert_text("Choose a role", person.email)
-    load_balancer.serving.kill()
+    load_balancer.running_node.kill()
     cluster.leader()
     console.press("Continue")
     console.assert_text(f"{person.email} as {person.role}")
@@ -110,7 +110,7 @@ def test_session_survives_reloads_and_node_failures_until_sign_out(
             {"clientId": CONSOLE, "grantType": "refresh_token", "refreshToken": before["record"]["refreshToken"]},
         )
 
-    load_balancer.serving.kill()
+    load_balancer.running_node.kill()
     cluster.leader()
     console.context.clock.fast_forward("16:00")
     for each in (console, tab):
@@ -176,7 +176,7 @@ def test_session_continues_without_a_majority_and_failed_revocation_is_shown(
     assert console.stored_session() is None
     check_accessibility(console, "sign-in-not-revoked")
 
-    other = window(load_balancer.serving).load("secrets", person.secret)
+    other = window(load_balancer.running_node).load("secrets", person.secret)
     other.expand("Use an access key")
     assert_can_read(other.sign_in(), person)
 

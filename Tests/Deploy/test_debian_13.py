@@ -17,9 +17,9 @@ import test_build
 import test_runner
 import test_trust
 from conftest import make_root
+from installation import blocks, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
 from support.node import REPOSITORY, executable
-from test_package import blocks, wait_until_serving
 
 # The first test waits for debootstrap, the packages and the whole build.
 pytestmark = pytest.mark.timeout(1800)

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 import test_containers as story
+from image_files import unpack_image
 from machine import run
-from test_build import unpack_image
 
 containers = story.containers
 
@@ -63,7 +63,7 @@ def test_pods_running_the_image_form_a_cluster(
                 root,
                 *config["Entrypoint"],
             ]
-            steps.append([*enter, *map(self._here, arguments)])
+            steps.append([*enter, *map(self._localize, arguments)])
             return ["unshare", "--mount", "sh", "-c", " && ".join(shlex.join(map(str, step)) for step in steps)]
 
     def container(network: story.Network, host: str, *rest: dict) -> story.Container:

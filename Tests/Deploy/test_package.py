@@ -11,24 +11,14 @@ from typing import Callable
 
 import boto3
 
+from installation import PRODUCTION, START_SECONDS, blocks, output_of, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
-from support import manual
 from support.contents import all_secrets, as_json
 from support.node import ACCESS_KEY_ID, REGION, executable
 from support.release import FIXTURES, previous_executable, unpack
 from support.waiting import wait_for
 
 DATA = "/var/lib/conclave"
-START_SECONDS = 30
-PRODUCTION = "docs/run/production.md"
-
-
-def blocks(heading: str, page: str = "docs/run/install.md") -> list[str]:
-    return manual.blocks(page, heading)
-
-
-def output_of(machine: Machine, *command: str) -> str:
-    return machine.run(*command, check=False).stdout.strip()
 
 
 def nodes(machine: Machine) -> list[dict]:
@@ -38,15 +28,6 @@ def nodes(machine: Machine) -> list[dict]:
             machine, "sudo", "--user=conclave", "conclave", "cluster", "status", f"--data-dir={DATA}", "--format=json"
         )
     )["nodes"]
-
-
-def wait_until_serving(machine: Machine) -> None:
-    try:
-        wait_for(lambda: (machine.root / "var/lib/conclave/address").exists(), START_SECONDS, "the node to serve")
-    except AssertionError as error:
-        raise AssertionError(
-            f"{error}\n{output_of(machine, 'journalctl', '--unit=conclave', '--no-pager', '--lines=20', '--output=cat')}"
-        ) from error
 
 
 def test_manual_leads_to_a_first_secret_and_purge_keeps_data_unless_confirmed(

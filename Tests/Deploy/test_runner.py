@@ -15,13 +15,13 @@ from typing import Callable
 
 import pytest
 
+from image_files import unpack_image
+from installation import PRODUCTION, blocks, output_of, wait_until_serving
 from machine import ENVIRONMENT, Machine, run
 from support.databases import Database, MariaDB, PostgreSQL, running_database
 from support.functions import zip_archive
 from support.node import REGION, Node, executable
 from support.waiting import wait_for
-from test_build import unpack_image
-from test_package import PRODUCTION, blocks, output_of, wait_until_serving
 
 pytestmark = pytest.mark.about("runner")
 

@@ -13,10 +13,10 @@ from typing import Callable
 
 import pytest
 
+from image_files import run_in_image, unpack_image
 from machine import run
 from support.certificates import Authority
 from support.node import REGION
-from test_build import run_in_image, unpack_image
 
 BUNDLE = "etc/ssl/certs/ca-certificates.crt"
 

@@ -12,10 +12,10 @@ from pathlib import Path
 from images import node_image
 from release import NODES, SECONDS, Release, log_progress
 from support.kubernetes import run
+from support.kubernetes_manual import Installation
 from support.manual import blocks
 from support.node import REPOSITORY, executable
 from support.waiting import wait_for
-from test_kubernetes import Installation
 
 
 def progress(release: Release) -> str:

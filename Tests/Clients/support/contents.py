@@ -49,3 +49,8 @@ def as_json(value: Any) -> Any:
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     return value.timestamp() if hasattr(value, "timestamp") else value
+
+
+def without_deleted_secrets(contents: dict) -> dict:
+    """Omits secrets that are scheduled for deletion, since their deletion date may have passed by now."""
+    return {name: secret for name, secret in as_json(contents).items() if "DeletedDate" not in secret["description"]}

@@ -7,7 +7,7 @@ import shlex
 import time
 from collections.abc import Sequence
 
-from support.audit import metrics
+from support.metrics import metrics
 from support.node import Node
 from support.operator import conclave
 from support.waiting import wait_for

@@ -123,3 +123,19 @@ class RawSSM:
                 for _ in chunk:
                     answer = connection.read_answer()
                     assert answer.status == 200, answer
+
+
+INVALID = "ValidationException"
+BAD_NAME = (
+    'Parameter name: can\'t be prefixed with "ssm" (case-insensitive). If formed as a path, it can '
+    "consist of sub-paths divided by slash symbol; "
+    "each sub-path can be formed as a mix of letters, numbers and the following 3 symbols .-_"
+)
+
+NO_CHANGE_POLICY = parameter_policy("NoChangeNotification", After="20", Unit="Days")
+EXPIRATION_POLICY = parameter_policy("Expiration", Timestamp="2099-01-01T00:00:00Z")
+TOO_MANY_POLICIES = "Number of policies attached to a parameter cannot exceed 10"
+
+
+def labels(ssm: Any, name: str) -> list[list[str]]:
+    return [sorted(version.get("Labels", [])) for version in history(ssm, name)]

@@ -14,6 +14,7 @@ from support import audit
 from support.admin import run_admin
 from support.cluster import Cluster
 from support.functions import policy
+from support.metrics import metrics
 from support.node import ACCOUNT, Node, new_name
 from support.operator import conclave
 from support.sign_in import (
@@ -118,7 +119,7 @@ def error_of(call: Any, *arguments: Any, **options: Any) -> tuple[int, str]:
 
 
 def last_index(cluster: Cluster) -> float:
-    return audit.metrics(cluster.leader())["conclave_raft_commit_index"]
+    return metrics(cluster.leader())["conclave_raft_commit_index"]
 
 
 def add_person(provider: ScriptedProvider, **claims: Any) -> str:

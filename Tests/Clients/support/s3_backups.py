@@ -1,18 +1,23 @@
-"""A node that saves its snapshots to S3 through a proxy, at which a test controls the store's responses."""
+"""Fixtures for the tests of S3: a store, a proxy that injects faults, and a node that saves snapshots through it."""
 
 from __future__ import annotations
 
 import json
 import os
+import shutil
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import Any, Callable
+
+import pytest
 
 from support.findings import WATCHED
 from support.node import Node, new_value
 from support.operator import conclave
-from support.s3 import Reply, Request, Responder, S3Proxy, Store, error
+from support.s3 import STORES, Reply, Request, Responder, S3Proxy, Store, error
+from support.snapshots import schedule
 from support.waiting import wait_for
-from test_backups import schedule
 
 # S3 signs these characters differently from other services.
 PREFIX = "env=prod/a b+ü&"
@@ -83,3 +88,35 @@ class Saver:
 
     def list_with_cli(self) -> list[str]:
         return [entry["file"] for entry in reversed(snapshot("list", self.url, *self.proxy.flags)["snapshots"])]
+
+
+@pytest.fixture(scope="module", params=STORES)
+def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Store]:
+    made = request.param(tmp_path_factory.mktemp("store"))
+    yield made
+    made.end()
+    shutil.rmtree(made.folder / "data", ignore_errors=True)
+
+
+@pytest.fixture
+def proxy(store: Store) -> Iterator[S3Proxy]:
+    made = S3Proxy(store)
+    yield made
+    made.end()
+
+
+def call_many(node: Node, operation: str, count: int, members: Callable[[int], dict]) -> None:
+    def call(numbers: range) -> None:
+        with node.connect(timeout=120) as connection:
+            for start in range(0, len(numbers), 16):
+                requests = [node.sign(operation, members(number)).render() for number in numbers[start : start + 16]]
+                connection.send(b"".join(requests))
+                assert all(connection.read_answer().status == 200 for _ in requests)
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(call, (range(start, count, 16) for start in range(16))))
+
+
+# Applies the fault handler to one S3 operation, and forwards all other requests.
+def only_for(operation: str, responder: Responder) -> Responder:
+    return lambda request: responder(request) if request.operation == operation else request.forward()

@@ -1,0 +1,297 @@
+"""Runs `conclave agent`, and a fake cluster for it to call."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import signal
+import ssl
+import stat
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any, Callable
+from urllib.parse import parse_qs
+
+import pytest
+
+from support.certificates import Authority
+from support.node import executable, plain_environment
+from support.waiting import wait_for
+
+ROLE = "arn:aws:iam::123456789012:role/app"
+
+# Reads a secret with boto3's default credential chain. Prints the source of the credentials, then the value.
+READ_SECRET = """
+import boto3, sys
+session = boto3.session.Session()
+print(session.get_credentials().method, session.client("secretsmanager").get_secret_value(SecretId=sys.argv[1])["SecretString"])
+"""
+
+
+class FakeCluster:
+    """Implements only what the agent needs: role sessions, and secret values for callers with a session."""
+
+    def __init__(self, folder: Path, like: FakeCluster | None = None) -> None:
+        """`like` is another node of the same cluster, whose CA and values this one shares."""
+        self.authority: Authority = like.authority if like else Authority(folder)
+        self.values: dict[tuple[str, str], dict] = like.values if like else {}
+        self.reads: list[str] = []
+        self.lifetime = 3600
+        self.sessions = 0
+        self.requests: list[dict] = []
+        self.refusal: int | None = None
+        self.refusal_code = "AccessDenied"
+        self.responsive = threading.Event()
+        self.responsive.set()
+        fake = self
+
+        class Handler(BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["content-length"])).decode()
+                status, answer = fake.answer(self.headers, body)
+                fake.responsive.wait()
+                self.send_response(status)
+                self.send_header("content-length", str(len(answer)))
+                self.end_headers()
+                self.wfile.write(answer.encode())
+
+            def log_message(self, *_: Any) -> None:
+                pass
+
+        class Server(ThreadingHTTPServer):
+            daemon_threads = True
+
+            def handle_error(self, *_: Any) -> None:
+                pass  # The client disconnected.
+
+        self._server = Server(("127.0.0.1", 0), Handler)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*self.authority.issue())
+        self._server.socket = context.wrap_socket(self._server.socket, server_side=True, do_handshake_on_connect=False)
+        threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
+
+    def end(self) -> None:
+        self.responsive.set()
+        self._server.shutdown()
+        self._server.server_close()
+
+    @property
+    def environment(self) -> dict:
+        return {
+            "AWS_ENDPOINT_URL": f"https://127.0.0.1:{self._server.server_port}",
+            "AWS_CA_BUNDLE": str(self.authority.file),
+            "AWS_REGION": "eu-test-1",
+        }
+
+    def answer(self, headers: Any, body: str) -> tuple[int, str]:
+        if self.refusal:
+            code = f"<Code>{self.refusal_code}</Code>"
+            return (
+                self.refusal,
+                f"<ErrorResponse><Error>{code}<Message>it&apos;s not for you</Message></Error></ErrorResponse>",
+            )
+        if headers["x-amz-target"] == "Conclave.WatchSecrets":
+            # Respond as release 0.8.0 does, which makes the agent fall back to polling.
+            return 400, json.dumps({"__type": "UnknownOperationException"})
+        if "x-amz-target" in headers:
+            return self._value(headers, json.loads(body))
+        form = {name: values[0] for name, values in parse_qs(body, strict_parsing=True).items()}
+        self.requests.append({**form, "authorization": headers["authorization"]})
+        self.sessions += 1
+        expiry = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + self.lifetime))
+        action = form["Action"]
+        return 200, (
+            f'<{action}Response xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><{action}Result><Credentials>'
+            f"<AccessKeyId>ASIA{self.sessions}</AccessKeyId><SecretAccessKey>s3cr3t/{self.sessions}+=</SecretAccessKey>"
+            f"<SessionToken>t0k3n/{self.sessions}+=</SessionToken><Expiration>{expiry}</Expiration></"
+            f"Credentials></{action}Result></{action}Response>"
+        )
+
+    def _value(self, headers: Any, question: dict) -> tuple[int, str]:
+        assert (
+            f"Credential=ASIA{self.sessions}/" in headers["authorization"]
+            and headers["x-amz-security-token"] == f"t0k3n/{self.sessions}+="
+        )
+        found = self.values.get((question["SecretId"], question.get("VersionStage", "AWSCURRENT")))
+        self.reads.append(question["SecretId"])
+        if not found:
+            return 400, json.dumps(
+                {"__type": "ResourceNotFoundException", "Message": "Secrets Manager can't find the specified secret."}
+            )
+        return 200, json.dumps({"Name": question["SecretId"], "VersionId": "v", **found})
+
+
+class Agent:
+    """A running agent, with helpers that act as the application next to it."""
+
+    def __init__(self, folder: Path, environment: dict, *options: str) -> None:
+        self.folder = folder
+        self.token_file = folder / "token"
+        self.log = folder / "agent.log"
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(
+                [
+                    executable(),
+                    "agent",
+                    "--listen",
+                    "127.0.0.1:0",
+                    "--token-file",
+                    str(self.token_file),
+                    "--log-level",
+                    "debug",
+                    *options,
+                ],
+                env=plain_environment(**{"HOME": str(folder), **environment}),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                text=True,
+            )
+        self.lines: dict = {}
+        assert self.process.stdout
+        while "AWS_CA_BUNDLE" not in self.lines:
+            line = self.process.stdout.readline()
+            assert line, self.log.read_text()
+            (assignment,) = shlex.split(line.removeprefix("export "))
+            self.lines.update([assignment.split("=", 1)])
+
+    def signal(self, number: int) -> None:
+        self.process.send_signal(number)
+
+    def stop(self) -> int:
+        self.signal(signal.SIGTERM)
+        return self.process.wait(10)
+
+    @property
+    def application(self) -> dict:
+        """The application's environment: the variables that the agent printed, and no other source of credentials."""
+        nothing = {
+            "AWS_CONFIG_FILE": os.devnull,
+            "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
+            "AWS_EC2_METADATA_DISABLED": "true",
+        }
+        return plain_environment(HOME=str(self.folder), AWS_MAX_ATTEMPTS="1", AWS_PAGER="", **nothing, **self.lines)
+
+    def run(self, *command: object) -> str:
+        done = subprocess.run(
+            [str(part) for part in command],
+            env=self.application,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
+        assert done.returncode == 0, f"{done.stderr}\n{self.log.read_text()}"
+        return done.stdout.strip()
+
+    def request(self, method: str = "GET", path: str = "/credentials", **headers: str) -> tuple[int, dict]:
+        """Sends a raw HTTP request to the agent, with the token unless `headers` override it."""
+        host, port = self.lines["AWS_CONTAINER_CREDENTIALS_FULL_URI"].split("/")[2].split(":")
+        connection = HTTPConnection(host, int(port), timeout=5)
+        connection.request(method, path, headers={"Authorization": self.token_file.read_text(), **headers})
+        answer = connection.getresponse()
+        return answer.status, json.loads(answer.read())
+
+    def credentials(self) -> dict | None:
+        status, answer = self.request()
+        return answer if status == 200 else None
+
+    def session(self) -> str:
+        """Returns the access key ID that the agent currently serves."""
+        return (self.credentials() or {}).get("AccessKeyId", "")
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[FakeCluster]:
+    folder = tmp_path / "cluster"
+    folder.mkdir()
+    made = FakeCluster(folder)
+    yield made
+    made.end()
+
+
+@pytest.fixture
+def start(tmp_path: Path) -> Iterator[Callable[..., Agent]]:
+    """Yields start(environment, *options), which returns an agent that has its first credentials.
+
+    On teardown, asserts that no log contains a secret.
+    """
+    made: list[Agent] = []
+
+    def start(environment: dict, *options: str) -> Agent:
+        agent = Agent(tmp_path, environment, *options)
+        made.append(agent)
+        wait_for(agent.credentials, 10, "the first credentials")
+        return agent
+
+    yield start
+    for agent in made:
+        agent.process.kill()
+        agent.process.wait()
+        log = agent.log.read_text()
+        assert "s3cr3t" not in log and "t0k3n" not in log and "pl41n" not in log
+
+
+@pytest.fixture
+def pod(cluster: FakeCluster, tmp_path: Path) -> dict:
+    """The environment that a platform gives a container with a web identity."""
+    token = tmp_path / "identity"
+    token.write_text("a.b.c\n")
+    return {
+        **cluster.environment,
+        "AWS_ROLE_ARN": ROLE,
+        "AWS_WEB_IDENTITY_TOKEN_FILE": str(token),
+        "AWS_ROLE_SESSION_NAME": "pod-1",
+    }
+
+
+def put(cluster: FakeCluster, name: str, value: str) -> None:
+    cluster.values[name, "AWSCURRENT"] = {"SecretString": value}
+
+
+def wait_for_content(path: Path, text: str) -> None:
+    wait_for(lambda: path.exists() and path.read_text() == text, 20, f"the content of {path.name}")
+
+
+def wait_for_log(agent: Agent, text: str, count: int = 1) -> None:
+    wait_for(lambda: agent.log.read_text().count(text) >= count, 20, f"'{text}' in the log")
+
+
+def wait_for_polls(cluster: FakeCluster, count: int = 2) -> None:
+    """Waits until the agent has completed `count` new polls of the secret `x`."""
+    before = cluster.reads.count("x")
+    wait_for(lambda: cluster.reads.count("x") > before + count, 30, "more looks")
+
+
+def startup_error(environment: dict, folder: Path, *options: object, before: tuple = ()) -> str:
+    """Runs an agent that must fail to start, and returns its error output."""
+    with open(folder / "errors", "w") as errors:
+        done = subprocess.run(
+            [str(word) for word in (*before, executable(), "agent", *options)],
+            env=plain_environment(HOME=str(folder), **environment),
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=errors,
+            timeout=15,
+        )
+    assert done.returncode == 1 and not done.stdout
+    return (folder / "errors").read_text()
+
+
+def mode(path: Path) -> int:
+    return stat.S_IMODE(path.stat().st_mode)
+
+
+@pytest.fixture
+def sample_secrets(cluster: FakeCluster) -> None:
+    put(cluster, "x", "pl41n-x")
+    put(cluster, "y", "pl41n-y")

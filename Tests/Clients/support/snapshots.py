@@ -1,0 +1,26 @@
+"""Runs the commands of `conclave operator snapshot`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from support.node import Node
+from support.operator import conclave
+
+
+def schedule(node: Node, *options: object) -> dict[str, Any]:
+    """Runs `snapshot schedule` with `options` and returns the resulting status."""
+    done = conclave("operator", "snapshot", "schedule", "--data-dir", node.data, "--format", "json", *options)
+    assert done.returncode == 0, done.stderr
+    status: dict[str, Any] = json.loads(done.stdout)
+    return status
+
+
+def drill(node: Node) -> Any:
+    return conclave("operator", "snapshot", "drill", "--data-dir", node.data, "--format", "json")
+
+
+def restore_secret(node: Node, name: str, file: Path, *options: str) -> Any:
+    return conclave("operator", "snapshot", "restore-secret", name, "--from", file, "--data-dir", node.data, *options)
